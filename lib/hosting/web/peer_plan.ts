@@ -15,7 +15,7 @@ export interface SharedProgram {
   readonly users: readonly NodeId[];
   /** The id of each member's copy. If set, only these serve it, or use `tcp.each`. */
   readonly copies?: Readonly<Record<NodeId, string>>;
-  /** The members that may run it. A master of version 0.6.0 does not say. */
+  /** The members that may run it. The master adds them to what the file says. */
   readonly hosts?: readonly NodeId[];
   /** Set in a plan if all of those are down, so that no client should wait for a worker. */
   readonly isDown?: boolean;

@@ -33,7 +33,7 @@ export function checkScope(programs: Pick<Programs, "find" | "findGroup">, reque
   throw new ClusterError("FORBIDDEN", `"${name}" is not part of the application ${app}`);
 }
 
-/** The name must show the application too, since older members ignore `app`. */
+/** The name must show the application too, so that a deploy token cannot probe others' names. */
 function scopeOf(request: Json): Scope | undefined {
   if (!isJsonObject(request)) return undefined;
   const { op, app, program, group } = request;

@@ -1,7 +1,6 @@
 /** `--project` of `ps`, `logs`, `releases` and `undeploy`, on a simulated cluster. */
 import { assert, assertEquals } from "@std/assert";
-import { ClusterError, type JsonObject } from "../../../lib/base/core/mod.ts";
-import { AppClient } from "../../../lib/cli/commands/apps/mod.ts";
+import type { JsonObject } from "../../../lib/base/core/mod.ts";
 import "../../../lib/cli/completion/mod.ts";
 import { OVERVIEW_LINES } from "../../../lib/cli/limits.ts";
 import "../../../lib/cli/programs/project_logs.ts";
@@ -83,23 +82,6 @@ Deno.test("--project selects applications by their field", async (test) => {
     assertRun(run, 1, "The lines of mail are missing");
     assertEquals(migrations(run.out), "shop-web shop-web");
     assertRun(await world.run("undeploy", ...SHOP, ...token), 4, "nothing has changed");
-  });
-
-  await test.step("an older cluster is told to upgrade", async () => {
-    using _old = inject(
-      AppClient.prototype,
-      "ask",
-      (ask) =>
-        function (this: AppClient, request, ...rest) {
-          if (request.op !== "project") return ask.call(this, request, ...rest) as never;
-          return Promise.reject(
-            new ClusterError("BAD_REQUEST", '"op" must be one of plan, deploy'),
-          );
-        },
-    );
-    for (const command of COMMANDS) {
-      assertRun(await world.run(command, "--project=new"), 1, `${command} --project: upgrade`);
-    }
   });
 
   await test.step("followers pick up new services, and status stays short with ten", async () => {

@@ -35,7 +35,7 @@ interface RecordedGroup {
   readonly isProcessOne?: unknown;
   /** The identity of the node's process. */
   readonly owner: unknown;
-  /** The identity of its guard. Absent without `sh`, and before version 0.5.0. */
+  /** The identity of its guard. Absent without `sh`. */
   readonly guard?: unknown;
   /** The identities of the group's processes. */
   readonly members: readonly unknown[];

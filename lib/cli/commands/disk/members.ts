@@ -15,7 +15,7 @@ import { DISK_REQUEST_MS } from "./limits.ts";
 export interface DiskAnswers {
   /** The members that have served the request. */
   readonly done: readonly { readonly id: string; readonly name: string; readonly reply: Json }[];
-  /** The others, including those that are down or have an older version. */
+  /** The others, including those that are down. */
   readonly failed: readonly {
     readonly id: string;
     readonly name: string;
@@ -55,10 +55,6 @@ function runsApps({ tags, removed, superseded }: MemberView): boolean {
 }
 
 function explained(error: ClusterError): ClusterError {
-  if (error.code === "UNKNOWN_SERVICE") {
-    // The message names the old member, which may be the one that the client is connected to.
-    return new ClusterError("NOT_SUPPORTED", `an upgrade is needed: ${error.message}`);
-  }
   if (error.code === "NOT_SUPPORTED") {
     return new ClusterError(error.code, "without --deploys, it stores only the cluster's state");
   }

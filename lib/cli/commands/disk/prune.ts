@@ -55,7 +55,7 @@ async function pruneReleases(args: ParsedArguments, context: CommandContext): Pr
   const keep = Number(given);
   await using session = await AppSession.open(args, context);
   const before = await session.ask({ op: "show", app });
-  const after = await session.askNew({ op: "prune", app, keep });
+  const after = await session.ask({ op: "prune", app, keep });
   const kept = after.releases.map(({ number }) => number);
   const deleted = before.releases.map(({ number }) => number).filter((each) =>
     !kept.includes(each)

@@ -50,7 +50,6 @@ export function applicationOf(
     services: programs.map(({ name }) => name),
     secrets: Object.fromEntries(stored),
     userSecrets,
-    hasStoredChoices: group.hasStoredChoices,
     buildVariables: buildVariablesOf(group),
   };
 }

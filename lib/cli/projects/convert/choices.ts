@@ -3,7 +3,6 @@
  * are the defaults for a new application. Any other keeps what it has, unless `x-muster` says.
  */
 import {
-  isAnyChosen,
   type ProjectHost,
   type StoredChoices,
   userPoolAdvice,
@@ -24,8 +23,6 @@ export interface ChosenGroup extends Group {
   readonly hasImageUsers: boolean;
   /** The services for which the image's `HEALTHCHECK` counts. */
   readonly imageChecks: ReadonlySet<Draft>;
-  /** See `ConvertedApplication.hasStoredChoices`. */
-  readonly hasStoredChoices: boolean;
 }
 
 /** Makes a group's choices. */
@@ -38,12 +35,11 @@ export function withChoices(group: Group, stack: Stack): ChosenGroup {
     : written === "image";
   const imageChecks = group.drafts.filter(({ service: { name, options } }) =>
     options.imageHealthcheck ?? fieldOf(stored?.imageChecks ?? {}, name) ??
-      earlierChoicesOf(name, stack)?.imageChecks[name] ?? isNewServiceChecked(stored, stack)
+      earlierChoicesOf(name, stack)?.imageChecks[name] ?? isNewServiceChecked(stored)
   );
   noteChangedUsers(group, hasImageUsers, stored, stack);
   if (written === undefined && stored?.hasImageUsers === false) noteLeftVolumes(group, stack);
-  const hasStoredChoices = stored !== undefined && isAnyChosen(stored);
-  return { ...group, hasImageUsers, imageChecks: new Set(imageChecks), hasStoredChoices };
+  return { ...group, hasImageUsers, imageChecks: new Set(imageChecks) };
 }
 
 /** An application has one `users`, so a service that comes from another may get the other kind. */
@@ -80,8 +76,8 @@ function earlierChoicesOf(service: string, { choices = {} }: Stack): StoredChoic
  * Whether a new service gets its image's `HEALTHCHECK` by default. In an existing application, it
  * does if any other service does. If no other is recorded, it does only with the image's users.
  */
-function isNewServiceChecked(stored: StoredChoices | undefined, { hosts }: Stack): boolean {
-  if (stored === undefined) return hosts !== undefined;
+function isNewServiceChecked(stored: StoredChoices | undefined): boolean {
+  if (stored === undefined) return true;
   const others = Object.values(stored.imageChecks);
   return others.length > 0 ? others.includes(true) : stored.hasImageUsers;
 }
@@ -97,10 +93,7 @@ function canHaveImageUsers({ drafts, volumes }: Group, stack: Stack): boolean {
 }
 
 function obstacleToImageUsers(drafts: readonly Draft[], stack: Stack): string | undefined {
-  const { hosts } = stack;
-  if (hosts === undefined) {
-    return "the image's users and HEALTHCHECK need version 0.8.0 on every member";
-  }
+  const { hosts = [] } = stack;
   const earlier = drafts.map(({ service }) => service.name)
     .find((name) => earlierChoicesOf(name, stack)?.hasImageUsers === false);
   if (earlier !== undefined) {

@@ -27,10 +27,7 @@ export interface ConvertOptions {
   readonly programsWithData?: Readonly<Record<string, string>>;
   /** The applications that have volumes but no live release, as after a failed first deploy. */
   readonly undeployed?: readonly string[];
-  /**
-   * The members that can get a new application; empty if they are unknown. It is absent if the
-   * cluster is too old to support either of those choices.
-   */
+  /** The members that can get a new application, as far as they are known. */
   readonly hosts?: readonly ProjectHost[] | undefined;
   /** Whether credentials that are written in the Compose file also become secrets. */
   readonly canStoreSecrets: boolean;
@@ -72,8 +69,6 @@ export interface ConvertedApplication {
   readonly userSecrets: readonly string[];
   /** The values of the build arguments that are `null` in `file`. They must never be printed. */
   readonly buildVariables: Readonly<Record<string, string>>;
-  /** Whether it already uses one of the `choices`, which a deploy by an older CLI would undo. */
-  readonly hasStoredChoices?: boolean;
   /** The applications to deploy first. All of them come earlier in the conversion. */
   readonly needs: readonly string[];
   /** Set if its service is `replicated`. This server is then deployed, and `file` is not. */

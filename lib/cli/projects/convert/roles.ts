@@ -169,8 +169,8 @@ function seemsJob(service: Service, { image }: PortHints, stack: Stack): boolean
 }
 
 /**
- * Whether it loads initial data into a service that it depends on. Before 0.8.0, such services kept
- * running, so one that already runs in the cluster is not stopped on this guess.
+ * Whether it loads initial data into a service that it depends on. That is a guess, so it
+ * does not stop one that already keeps running in the cluster.
  */
 function seemsSeed(service: Service, { services, running = [] }: Stack): boolean {
   if (!SEED_NAME.test(service.name) || running.includes(service.name)) return false;

@@ -60,7 +60,7 @@ export function groupVolumes(
   return { main, volumes: withoutRepeats([...ownVolumes.values()].flat(), drafts), ownVolumes };
 }
 
-/** Whether every program can have every volume at one path, as all did before 0.8.0. */
+/** Whether every program can have every volume at one path. */
 function canShareAll(drafts: readonly Draft[]): boolean {
   const uses = drafts.flatMap(({ volumes }) => volumes);
   const clash = (one: VolumeUse, other: VolumeUse) =>
@@ -150,7 +150,7 @@ function checkSharing(
         if (placeOf(draft, inner) === placeOf(other, outer) + rest) continue;
         const why = rest === "" ? "but inside different volumes" : `as part of ${outer.source}`;
         const text = `it shares ${inner.source} with ${other.service.name}, ${why}`;
-        // Version 0.7.0 accepted some files in which both services mount the outer directory.
+        // Services that both mount the outer directory still share the rest of it.
         const kind = rest !== "" && mounts(draft, outer.identity) ? "note" : "refused";
         draft.service.report(kind, "volumes", `${text}: mount the same in both`);
       }

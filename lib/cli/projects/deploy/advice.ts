@@ -10,7 +10,6 @@ import {
   type Remark,
   type StandbyNeed,
 } from "../../../hosting/apps/protocol/mod.ts";
-import { adviceInOlderError } from "./older_advice.ts";
 
 /** The line for a remark about a service. It is empty if the remark is not worth a line. */
 export function remarkInComposeTerms(remark: Remark, service: string): string {
@@ -61,7 +60,7 @@ export function errorInComposeTerms({ message, details = {} }: ClusterError): st
     return `${message}: to keep it, add secrets: [${overwritten.join(", ")}] to the service in ` +
       "x-muster. To take the file's value, add --replace-secrets";
   }
-  const advice = (details as AdviceDetails).advice ?? adviceInOlderError(message);
+  const { advice }: AdviceDetails = details;
   return advice === undefined ? message : message.replace(advice.text, () => errorAdvice(advice));
 }
 

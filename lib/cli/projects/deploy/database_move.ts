@@ -26,7 +26,7 @@ export type Redirection = Pick<AppRequest<"redirect">, "project" | "program" | "
 
 /** Throws what the master has against a redirect. It changes nothing, and needs no server yet. */
 export function checkRedirect(session: AppSession, wanted: Redirection): Promise<RedirectPlan> {
-  return session.askNew({ op: "redirect", ...wanted, isDryRun: true }, 'deploy with "replicated"');
+  return session.ask({ op: "redirect", ...wanted, isDryRun: true });
 }
 
 /** Redirects a program that does not run, and has no data to move. It is safe to repeat. */

@@ -86,7 +86,7 @@ function withoutCluster(
 }
 
 function readView({ session, project }: Deployment): Promise<ProjectView> {
-  return session.askNew({ op: "project", project: project.name }, "deploy compose.yaml");
+  return session.ask({ op: "project", project: project.name });
 }
 
 /** Reads the project once the rollouts that an interrupted deploy has left have ended. */

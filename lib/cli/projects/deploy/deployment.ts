@@ -43,13 +43,12 @@ export function requestFor(
 
 /**
  * Extra fields of a `plan` request. `assumedSecrets` are stored only just before the rollout, so
- * the plan counts them as present. `knowsChoices` says that this CLI has read whether the
- * application uses its image's users and `HEALTHCHECK`, so a change of those is intended.
+ * the plan counts them as present.
  */
 export function assumptionsOf(
-  { secrets, hasStoredChoices }: ConvertedApplication,
-): { assumedSecrets: string[]; knowsChoices?: true } {
-  return { assumedSecrets: Object.keys(secrets), ...hasStoredChoices && { knowsChoices: true } };
+  { secrets }: ConvertedApplication,
+): { assumedSecrets: string[]; knowsChoices: true } {
+  return { assumedSecrets: Object.keys(secrets), knowsChoices: true };
 }
 
 /** Validates an application's file, with another image if one is given. */

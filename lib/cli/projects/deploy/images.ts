@@ -133,12 +133,7 @@ export class ProjectImages implements AsyncDisposable {
 
   async #pull(use: ImageUse, download: Download): Promise<void> {
     const { digest, source } = this.#chosenFor(use).image;
-    await this.#choose(use, download).catch((error) => {
-      // A member before 0.8.0 refuses `sameAs`.
-      const { code } = ClusterError.from(error);
-      if (download.sameAs.length === 0 || code !== "BAD_REQUEST") throw error;
-      return this.#choose(use, { ...download, sameAs: [] });
-    });
+    await this.#choose(use, download);
     if (this.#chosenFor(use).image.digest === digest) return;
     throw new ClusterError(
       "ROLLOUT_CONFLICT",

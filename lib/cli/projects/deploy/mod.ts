@@ -23,7 +23,6 @@
  * | the plan as text and as JSON                    | `plan_report.ts`      |
  * | what the loss of a host does to a service       | `host_loss.ts`        |
  * | the master's advice, in a Compose user's terms  | `advice.ts`           |
- * | reading the advice of a member of 0.7.0         | `older_advice.ts`     |
  * | the rollouts, and how far they got              | `rollouts.ts`         |
  * | the steps of a database's move to its server    | `database_move.ts`    |
  * | bounds                                          | `limits.ts`           |

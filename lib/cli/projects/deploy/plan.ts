@@ -15,6 +15,7 @@ import {
   haveSameDigests,
   type ImageConfig,
   type ProjectApp,
+  type ProjectHost,
   type ProjectView,
 } from "../../../hosting/apps/protocol/mod.ts";
 import {
@@ -45,7 +46,6 @@ import {
   sendSecrets,
 } from "./deployment.ts";
 import type { ProjectImages } from "./images.ts";
-import { rivalsInOlderError } from "./older_advice.ts";
 import { findOutages } from "./outage_guard.ts";
 import { findServerHazards, programsWithData, withoutReplicated } from "./server_guard.ts";
 import { compareServers, isReplicated, type PlannedServer, planServer } from "./server_plan.ts";
@@ -138,25 +138,19 @@ export function convertOrRefuse(
 function choiceOptionsOf(
   target?: Target,
 ): Pick<ConvertOptions, "choices" | "hosts" | "undeployed"> {
-  if (target === undefined) return { choices: {}, hosts: [] };
+  if (target === undefined) return { choices: {} };
   const { view } = target;
-  // `choices` say whether an application uses its images' users and `HEALTHCHECK`s. A master before
-  // 0.8.0 sends none, and its applications use neither.
-  const stored = view.apps.filter(({ live, volumes }) => live || volumes.length > 0)
-    .map(({ name, choices }) => [name, choices ?? { hasImageUsers: false, imageChecks: {} }]);
+  const stored = view.apps.flatMap(({ name, choices }) => choices ? [[name, choices]] : []);
   const undeployed = view.apps.filter(({ live, volumes }) => !live && volumes.length > 0)
     .map(({ name }) => name);
   return { choices: Object.fromEntries(stored), hosts: hostsOf(target), undeployed };
 }
 
-/** The members that can get a new application; `undefined` if any is older than 0.8.0. */
-function hostsOf({ view: { hosts, isUpgrading }, approve }: Target): ConvertOptions["hosts"] {
+/** The members that can get a new application. */
+function hostsOf({ view: { hosts }, approve }: Target): ProjectHost[] {
   // `--approve` also takes an id, which could be any host's.
-  const hasId = approve.some((text) => !hosts?.some(({ name }) => name === text));
-  const admitted = hosts?.filter(({ name, isTrusted }) =>
-    isTrusted || hasId || approve.includes(name)
-  );
-  return isUpgrading || admitted?.some(({ isOlder }) => isOlder) ? undefined : admitted;
+  const hasId = approve.some((text) => !hosts.some(({ name }) => name === text));
+  return hosts.filter(({ name, isTrusted }) => isTrusted || hasId || approve.includes(name));
 }
 
 /** Plans every application of a project. It changes nothing in the cluster. */
@@ -425,7 +419,7 @@ function plainName(name: string): string {
 /** After a rename, the service's old application still has its domain and its ports. */
 function withRenameAdvice(error: unknown, orphans: readonly ProjectApp[]): unknown {
   if (!(error instanceof ClusterError)) return error;
-  const { rivals = rivalsInOlderError(error.message) }: AdviceDetails = error.details ?? {};
+  const { rivals = [] }: AdviceDetails = error.details ?? {};
   const rival = orphans.find(({ name }) => rivals.includes(name))?.name;
   if (rival === undefined) return error;
   return new UsageError(

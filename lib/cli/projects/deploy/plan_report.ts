@@ -20,7 +20,6 @@ import { returningVolumes } from "./data_guard.ts";
 import { applicationOf } from "./deployment.ts";
 import { hostLossOf, isInProject, withDependencies } from "./host_loss.ts";
 import { REPLICATED_HOSTS } from "./limits.ts";
-import { remarksInOlderPlan } from "./older_advice.ts";
 import type { PlannedApp, ProjectPlan } from "./plan.ts";
 import {
   moveLine,
@@ -175,7 +174,7 @@ function remarks(
 }
 
 function masterRemarks({ release: { plan } }: PlannedApp): PlanRemarks {
-  return plan.remarks ?? remarksInOlderPlan(plan);
+  return plan.remarks as PlanRemarks;
 }
 
 function adviceOn(apps: readonly PlannedApp[], plan: ProjectPlan): string[] {

@@ -157,7 +157,7 @@ export class ProjectRollouts {
   }
 }
 
-/** Stores an application's place in the order, for `--project`. An older cluster has no lock. */
+/** Stores an application's place in the order, for `--project`. */
 async function storeNeeds(session: AppSession, { name, needs, before }: PlannedApp): Promise<void> {
   const { lock } = session.fence;
   if (lock === undefined || before?.needs?.join() === needs.join()) return;

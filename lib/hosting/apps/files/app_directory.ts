@@ -318,7 +318,7 @@ export class AppDirectory {
    */
   async #isClaimed(id: string, kept: readonly StoredRelease[]): Promise<boolean> {
     const mark = this.#disk.files.read(`${this.#path}/unclaimed/${id}`, UNCLAIMED_MARK_BYTES);
-    // The marks of earlier versions are empty, which reads as 0. So does an unreadable one.
+    // An empty or unreadable mark reads as 0.
     const bytes = await concatenated(mark).catch(() => new Uint8Array());
     const older = Number(new TextDecoder().decode(bytes));
     return kept.some(({ release, files }) => files.id === id && release > older);

@@ -88,8 +88,6 @@ export class FilesService {
       { signal, timeoutMs: TRANSFER_SILENCE_MS },
       (options) => members.call(source, { service: `${FILES_SERVICE}-read`, body, ...options }),
     );
-    // Version 0.6.0 ignores `holds`, and returns `null` once the input ends.
-    stream.end();
     return await stream.result.catch(() => false) === true && isTrusted(source);
   }
 

@@ -48,7 +48,7 @@ export interface ManifestIndex {
 }
 
 const FORMAT = 1;
-/** The format of an index with layers, which older versions would neither fetch nor keep. */
+/** The format of an index with layers, which a reader of `FORMAT` would not fetch or keep. */
 const LAYERS_FORMAT = 2;
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder("utf-8", { fatal: true });

@@ -1,8 +1,7 @@
 /**
  * Where the data directory has unpacked layers, for each value of an application's `users`. With
  * `one`, the node's user owns every file. With `image`, files keep the image's owners, mapped to
- * the user pool (the host's subordinate user IDs). Versions before 0.8.0 never look into the second
- * directory, whose files they could not delete.
+ * the user pool (the host's subordinate user IDs). Only a process with that pool can delete them.
  */
 export const LAYER_DIRECTORIES = { one: "apps/.layers", image: "apps/.pool-layers" } as const;
 

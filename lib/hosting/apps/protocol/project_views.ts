@@ -92,7 +92,7 @@ export interface ProjectApp {
     /** See `ReleaseImages.programImages`. It is absent in the same case. */
     readonly programImages?: Readonly<Record<string, ReleaseImage>>;
   };
-  /** Absent if it has neither a live release nor volumes, or the master is older than 0.8.0. */
+  /** Absent if it has neither a live release nor volumes. */
   readonly choices?: StoredChoices;
   /** The rollout in progress, without output. */
   readonly rollout?: RolloutView;
@@ -133,8 +133,6 @@ export interface ProjectHost {
   readonly isTrusted: boolean;
   /** Whether it has `--user-pool`, and so can run an application with `"users": "image"`. */
   readonly hasUserPool: boolean;
-  /** Set if it is older than 0.8.0. */
-  readonly isOlder?: true;
 }
 
 /** What the cluster has of a project. */
@@ -148,10 +146,8 @@ export interface ProjectView {
   readonly formerApps?: readonly string[];
   /** The `change` of those among them that have one, by name. */
   readonly formerChanges?: Readonly<Record<string, ProjectChange>>;
-  /** The members that accept deploys, up or not. Absent if the master is older than 0.8.0. */
-  readonly hosts?: readonly ProjectHost[];
-  /** Set while a member that may vote is older than 0.8.0. */
-  readonly isUpgrading?: true;
+  /** The members that accept deploys, up or not. */
+  readonly hosts: readonly ProjectHost[];
   /** Whether the cluster is secured. */
   readonly canStoreSecrets: boolean;
   /** How many more applications fit. One that is deployed or has volumes is already counted. */
@@ -168,7 +164,7 @@ export function withFilesOf(view: ProjectView, mayDeploy: (app: string) => boole
   return { ...view, apps };
 }
 
-/** Whether any choice differs from what versions before 0.8.0 did. */
+/** Whether an application uses its images' users, or any of their `HEALTHCHECK`s. */
 export function isAnyChosen({ hasImageUsers, imageChecks }: StoredChoices): boolean {
   return hasImageUsers || Object.values(imageChecks).includes(true);
 }

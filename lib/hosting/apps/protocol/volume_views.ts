@@ -117,8 +117,8 @@ export interface VolumeCopyView {
 /** A copy that a restore, move or failover has set aside. It stays until an operator deletes it. */
 export interface PreviousCopyView extends Pick<VolumeCopyView, "member" | "bytes" | "directory"> {
   /**
-   * When it was set aside, like `20260102T030405Z`; `undated` if version 0.5.0 did that. A round
-   * that a standby keeps for some days has `-emptied` or `-crash` after the time.
+   * When it was set aside, like `20260102T030405Z`, or `undated`. A round that a standby keeps for
+   * some days has `-emptied` or `-crash` after the time.
    */
   readonly id: string;
 }
@@ -139,7 +139,7 @@ export interface VolumeView {
   readonly path: string | null;
   /** Its directories, by member name. */
   readonly copies: readonly VolumeCopyView[];
-  /** By member name, newest first. Absent if there are none, or the master is older than 0.6.0. */
+  /** By member name, newest first. Absent if there are none. */
   readonly previousCopies?: readonly PreviousCopyView[];
   /** Set for the kind `copies`. */
   readonly replication?: ReplicationView;
@@ -151,7 +151,7 @@ export interface VolumeView {
   readonly moveFailure?: string;
   /** When a backup last replaced its files, in Unix milliseconds. */
   readonly restoredAt?: number;
-  /** When it was last moved or replaced, in Unix milliseconds. Not recorded before 0.7.0. */
+  /** When it was last moved or replaced, in Unix milliseconds. */
   readonly movedAt?: number;
   /** Why it cannot be used, in one line. */
   readonly problem?: string;

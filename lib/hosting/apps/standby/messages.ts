@@ -58,7 +58,7 @@ export interface RoundFailure {
   readonly message: string;
   /** Whether the standby had answered, so that the copying itself failed. */
   readonly hasBegun: boolean;
-  /** Set if the standby or the connection to it has failed. A master before 0.8.0 refuses it. */
+  /** Set if the standby or the connection to it has failed. */
   readonly isRemote?: true | undefined;
 }
 

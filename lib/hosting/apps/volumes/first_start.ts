@@ -24,7 +24,7 @@ const STARTED = "started ";
 
 /**
  * Reads a volume's setup state. The volume also counts as `done` if something other than a start
- * wrote its files, or if it was created by version 0.6.0, which wrote no setup file.
+ * wrote its files.
  */
 export async function setupStateOf(disk: VolumeDisk, place: VolumePlace): Promise<SetupState> {
   const recorded = await disk.readSetup(place);

@@ -41,7 +41,7 @@ export interface Copy extends VolumePlace {
 
 /** Names a previous copy of a volume. */
 export interface PreviousPlace extends VolumePlace {
-  /** When it was set aside, like `20260102T030405Z`; or `UNDATED`. */
+  /** When it was set aside, like `20260102T030405Z`; or `undated`. */
   readonly id: string;
 }
 
@@ -59,10 +59,8 @@ export interface Inventory {
 
 /** Asks for the copies in the data directory, and for those of `sources` that exist. */
 export interface ListRequest {
-  /**
-   * `inventory` returns an `Inventory`. Version 0.5.0 knows only `list`, which returns `copies`.
-   */
-  readonly op: "inventory" | "list";
+  /** It returns an `Inventory`. */
+  readonly op: "inventory";
   /** The mounts to look at. */
   readonly sources: readonly VolumePlace[];
   /** How long to wait for them, and for sizes. */
@@ -94,7 +92,7 @@ export type VolumeRequest =
   | VolumePlace & { readonly op: "plan-conversion"; readonly bytes: number }
   | VolumePlace & { readonly op: "setup" }
   | { readonly op: "has-rounds"; readonly app: string }
-  | VolumePlace & { readonly op: "delete-previous"; readonly id?: string | undefined }
+  | VolumePlace & { readonly op: "delete-previous"; readonly id: string }
   | VolumePlace & { readonly op: "delete"; readonly marker?: Marker | undefined };
 
 /** Asks for the converted copy of a `Replacement`. */
@@ -122,7 +120,6 @@ const listing = object({
 
 const request = tagged("op", {
   inventory: listing,
-  list: listing,
   create: object({ ...place, marker }),
   renew: object({ ...place, marker }),
   adopt: object({ ...place, marker }, { source: path }),
@@ -134,7 +131,7 @@ const request = tagged("op", {
   "plan-conversion": object({ ...place, bytes: integer(0) }),
   setup: object(place),
   "has-rounds": object({ app: name }),
-  "delete-previous": object(place, { id }),
+  "delete-previous": object({ ...place, id }),
   delete: object(place, { marker }),
 });
 
@@ -159,13 +156,7 @@ export function parseVolumeRequest(body: unknown): VolumeRequest {
   return body as VolumeRequest;
 }
 
-/** Validates the reply to `list`, which may come from a member that is not trusted. */
-export function parseCopies(reply: unknown): Copy[] {
-  copies(reply, "copies");
-  return reply as Copy[];
-}
-
-/** Validates a member's reply to `inventory`. */
+/** Validates the reply to `inventory`, which may come from a member that is not trusted. */
 export function parseInventory(reply: unknown): Inventory {
   inventory(reply, "inventory");
   return reply as Inventory;
@@ -182,7 +173,7 @@ export function markerText(marker: Marker): string {
   return `${JSON.stringify({ format: formatOf(marker), ...markerOf(marker) })}\n`;
 }
 
-/** Versions before 0.8.0 read only format 1, and would miss the files of other owners. */
+/** Format 2 marks files of an image's users, which a reader of format 1 could not all read. */
 function formatOf({ hasImageUsers }: Marker): number {
   return hasImageUsers ? 2 : 1;
 }

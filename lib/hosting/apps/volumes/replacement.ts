@@ -1,4 +1,5 @@
 /** A member's part in a `Replacement`. */
+import { keepHalfSwappedCopy, withCopyId } from "../../../base/migrations/volumes/mod.ts";
 import type { VolumePlace } from "./messages.ts";
 import { previousOf } from "./previous.ts";
 import type { Marker } from "./rules.ts";
@@ -27,10 +28,8 @@ export async function stageRestored(
   directory: string,
   hasImageUsers = false,
 ): Promise<void> {
-  // Version 0.5.0 renames a previous copy to `NAME.restored` while swapping it in. If that was
-  // interrupted, the directory has an epoch above 0 and holds real data, which must be kept.
-  const isMarked = (await disk.find(restoredOf(place)))?.marker?.epoch;
-  await (isMarked ? disk.setAside(place, restoredOf(place)) : disk.delete(restoredOf(place)));
+  await keepHalfSwappedCopy(disk, place, restoredOf(place));
+  await disk.delete(restoredOf(place));
   const marker = { id, epoch: 0, ...hasImageUsers && { hasImageUsers } };
   await disk.create(restoredOf(place), marker, (to) => disk.files.rename(directory, to));
 }
@@ -89,7 +88,7 @@ async function findSource(
   if (copy === "own") return place;
   const staged = restoredOf(place);
   const previous = (await disk.previous(place))
-    .filter(({ id }) => copy === "previous" || copy === `previous-${id}`).map(previousOf);
+    .filter(({ id }) => withCopyId(copy, id) === `previous-${id}`).map(previousOf);
   // A retry must pick the copy that an interrupted attempt marked, even if another is now newer.
   for (const candidate of [staged, ...previous]) {
     const found = (await disk.find(candidate))?.marker;

@@ -16,7 +16,6 @@ import { MOVE_POLL_MS, PREVIOUS_COPIES, SIZE_REST_FACTOR, VOLUME_SIZE_MS } from 
 import type { MemberVolumes } from "./member_volumes.ts";
 import {
   type ConvertFields,
-  type Copy,
   type Inventory,
   type ListRequest,
   parseVolumeRequest,
@@ -117,11 +116,9 @@ export class VolumeService {
     request: VolumeRequest,
     { pipe, incoming }: ServedCall,
     signal: AbortSignal,
-  ): Promise<Inventory | readonly Copy[] | string[] | string | boolean | void> {
+  ): Promise<Inventory | string[] | string | boolean | void> {
     const { disk, changes } = this.#volumes;
     switch (request.op) {
-      case "list":
-        return (await this.#list(request, signal)).copies;
       case "inventory":
         return await this.#list(request, signal);
       case "create":
@@ -308,10 +305,9 @@ export class VolumeService {
     this.#sizes.delete(disk.directoryOf(place));
   }
 
-  /** Deletes a previous copy. A master of version 0.5.0 sends no id, and means the newest. */
-  async #deletePrevious(place: VolumePlace, id: string | undefined): Promise<void> {
+  async #deletePrevious(place: VolumePlace, id: string): Promise<void> {
     const { disk } = this.#volumes;
-    const found = (await disk.previous(place)).find((each) => id === undefined || each.id === id);
+    const found = (await disk.previous(place)).find((each) => each.id === id);
     if (found === undefined) return;
     await disk.admit((await disk.find(previousOf(found)).catch(() => undefined))?.marker);
     await disk.delete(previousOf(found));

@@ -1,4 +1,4 @@
-import { ClusterError, type Json, type Millis, type NodeId } from "../../../base/core/mod.ts";
+import type { Json, Millis, NodeId } from "../../../base/core/mod.ts";
 import type { MemberCalls } from "../../../base/rpc/mod.ts";
 import type { CopyHost } from "../copies/mod.ts";
 import { type Application, programsOf } from "../config/mod.ts";
@@ -8,13 +8,11 @@ import { isEligible } from "../placement/mod.ts";
 import { VOLUME_CALL_MS } from "./limits.ts";
 import {
   type Copy,
-  parseCopies,
   parseInventory,
   type PreviousCopy,
   type VolumePlace,
   type VolumeRequest,
 } from "./messages.ts";
-import { UNDATED } from "./previous.ts";
 
 /** A member that accepts deploys. */
 export interface VolumeHost extends NamedMember, CopyHost {
@@ -26,8 +24,6 @@ export interface VolumeHost extends NamedMember, CopyHost {
   readonly copies?: readonly Copy[];
   /** The copies that it has set aside; absent unless it has answered a survey. */
   readonly previous?: readonly PreviousCopy[];
-  /** Set for version 0.5.0, which deletes a previous copy as it replaces or deletes its own. */
-  readonly keepsOnePrevious?: true;
 }
 
 /** Sends a request to a member. */
@@ -52,19 +48,8 @@ export function surveyVolumes(
     Object.entries(volumes).flatMap(([name, { source }]) => source ? { app, name, source } : [])
   );
   const survey = async (host: VolumeHost): Promise<VolumeHost> => {
-    const ask = (op: "inventory" | "list") =>
-      askMember(calls, host.id, { op, sources, waitMs: timeoutMs / 2, counts }, timeoutMs);
-    try {
-      return { ...host, ...parseInventory(await ask("inventory")) };
-    } catch (error) {
-      // Version 0.5.0 rejects `inventory` with a plain `BAD_REQUEST`, and is then asked for `list`.
-      if (ClusterError.from(error).code !== "BAD_REQUEST") throw error;
-    }
-    const copies = parseCopies(await ask("list"));
-    const previous = copies.flatMap(({ app, name, previous: directory }) =>
-      directory === undefined ? [] : { app, name, id: UNDATED, directory, bytes: null }
-    );
-    return { ...host, copies, previous, keepsOnePrevious: true };
+    const request = { op: "inventory", sources, waitMs: timeoutMs / 2, counts } as const;
+    return { ...host, ...parseInventory(await askMember(calls, host.id, request, timeoutMs)) };
   };
   return Promise.all(hosts.map((host) => host.isPresent ? survey(host).catch(() => host) : host));
 }

@@ -107,8 +107,8 @@ export class VolumeDisk {
   }
 
   /**
-   * Call it before any file of a volume is stored. For one with an image's users, it makes older
-   * versions refuse the data directory.
+   * Call it before any file of a volume is stored. For one with an image's users, it records that
+   * format in the data directory.
    *
    * @throws {ClusterError} `NOT_SUPPORTED` if this member lacks the pool of user ids for it.
    */

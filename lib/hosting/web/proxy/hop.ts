@@ -22,7 +22,7 @@ export const REFUSAL_HEADER = "proxy-connection";
 
 /**
  * Likewise marks a 503 for a stream that the worker refused after the 102. Only the client can
- * repeat that request, and an older proxy would try to after a `REFUSAL_HEADER`.
+ * repeat that request, so it must not look like a `Refusal`.
  */
 export const REFUSED_STREAM_HEADER = "te";
 

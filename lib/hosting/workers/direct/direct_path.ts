@@ -223,7 +223,7 @@ function serves(
 ): boolean {
   // A ticket's abstract socket cannot be reached from another network namespace.
   if (plan.isolation?.image?.network) return false;
-  // With an older library at either end, a crash also fails the calls that wait at the worker.
+  // Unless both libraries take part, a crash also fails the calls that wait at the worker.
   const mayWait = (canPause && resends) || plan.supervision.sendsAhead === true;
   return (direct === "always" || (direct === true && mayWait && supervision.isShort(service))) &&
     supervision.isServing(worker, service);

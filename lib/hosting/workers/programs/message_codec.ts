@@ -1,5 +1,4 @@
 import {
-  CAPABILITIES,
   type Capability,
   type Clock,
   ClusterError,
@@ -15,6 +14,7 @@ import {
   type Timer,
   tryParseObject,
 } from "../../../base/core/mod.ts";
+import { ANNOUNCED_CAPABILITIES } from "../../../base/previous_release/mod.ts";
 import type { CallNumber } from "../supervision/mod.ts";
 import {
   ABOUT_CHARACTERS,
@@ -86,7 +86,7 @@ export class MessageCodec implements Codec {
   }
 
   begin(): void {
-    const hello = { type: "hello", protocol: PROTOCOL, capabilities: CAPABILITIES };
+    const hello = { type: "hello", protocol: PROTOCOL, capabilities: ANNOUNCED_CAPABILITIES };
     this.#write(JSON.stringify({ ...hello, ...this.#greeting }));
   }
 

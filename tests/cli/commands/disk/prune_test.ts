@@ -1,5 +1,4 @@
 import { assertEquals } from "@std/assert";
-import { ServiceRegistry } from "../../../../lib/base/rpc/mod.ts";
 import { MemberDisk } from "../../../../lib/hosting/apps/disk_usage/mod.ts";
 import { assertRun, DeployWorld, inject } from "../../../hosting/apps/deploy_world.ts";
 
@@ -31,17 +30,4 @@ Deno.test("the commands that disk prints go to the cluster that it has asked", a
   using _measured = inject(MemberDisk.prototype, "serve", () => () => Promise.resolve(report));
   const run = await world.run("disk", "shop", "-e", "127.0.0.1:8001");
   assertRun(run, 0, "muster prune shop --logs --node node1 --clusterip 127.0.0.1:8001");
-});
-
-Deno.test("an older member that cannot pass the request on is named, and not its target", async () => {
-  using world = await DeployWorld.of([["--deploys"], ["--deploys"]]);
-  using _older = inject(
-    ServiceRegistry.prototype,
-    "checkClient",
-    (original) =>
-      function (this: ServiceRegistry, service) {
-        original.call(this, service.replace("muster.disk", "muster.unknown"));
-      },
-  );
-  assertRun(await world.run("disk", "--node", "node2"), 1, "node1, running version");
 });

@@ -1,11 +1,8 @@
 /** A project's lock, and the pauses that depend on it, on a simulated cluster. */
 import { assertEquals, assertMatch } from "@std/assert";
-import { ClusterError } from "../../../../lib/base/core/mod.ts";
 import "../../../../lib/cli/commands/project/mod.ts";
 import "../../../../lib/cli/commands/project/restore.ts";
 import "../../../../lib/cli/commands/project/rollback.ts";
-import { MemberVersions } from "../../../../lib/hosting/apps/master/checks/mod.ts";
-import { OperatorRequest } from "../../../../lib/hosting/apps/master/mod.ts";
 import { RolloutRequests } from "../../../../lib/hosting/apps/master/requests/rollout_requests.ts";
 import { PROJECT_LOCK_MS } from "../../../../lib/hosting/apps/protocol/mod.ts";
 import { Workers } from "../../../../lib/hosting/workers/mod.ts";
@@ -142,35 +139,6 @@ Deno.test("an undeploy during a pause leaves no maintenance page behind", async 
   await world.until(() => isShown, () => "no page");
   await world.succeed("undeploy", "shop");
   await world.until(() => !isShown, () => "the page stays");
-});
-
-Deno.test("with an older member, a command takes the lock itself", async () => {
-  using world = await startWorld(1);
-  await take(world, "store");
-  using _old = inject(
-    MemberVersions.prototype,
-    "lacking",
-    () => (capability) => capability === "apps-0.8" ? ["node9"] : [],
-  );
-  assertRun(await world.run("stop", "--project", "store"), 0, "Waiting for another", "stopped");
-  assertEquals(world.running, "");
-  assertRun(await world.run("rollback", "--project", "store"), 1, "upgrade the cluster first");
-});
-
-Deno.test("with an older master, a command takes the lock itself", async () => {
-  using world = await startWorld(1);
-  await take(world, "store");
-  using _old = inject(
-    OperatorRequest.prototype,
-    "serve",
-    (serve) =>
-      function (this: OperatorRequest, request) {
-        if (request.op !== "lock-project") return serve.call(this, request);
-        throw new ClusterError("BAD_REQUEST", '"op" must be one of plan, deploy');
-      },
-  );
-  assertRun(await world.run("undeploy", "--project", "store"), 0, "Waiting for another");
-  assertEquals(world.running, "");
 });
 
 Deno.test("a rollback undoes a deploy whose new service has been undeployed", async () => {

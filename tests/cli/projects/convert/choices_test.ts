@@ -1,9 +1,9 @@
 /** Which services get their image's users and `HEALTHCHECK`, and what their settings then mean. */
-import { assertEquals, assertThrows } from "@std/assert";
+import { assertEquals } from "@std/assert";
 import type { JsonObject } from "../../../../lib/base/core/mod.ts";
 import { readApplication } from "../../../../lib/hosting/apps/config/mod.ts";
 import type { AppRecord } from "../../../../lib/hosting/apps/records.ts";
-import { checkChoicesKept, storedChoicesOf } from "../../../../lib/hosting/apps/stored_choices.ts";
+import { storedChoicesOf } from "../../../../lib/hosting/apps/stored_choices.ts";
 import { testRows, volume } from "./examples.ts";
 
 const ADA = { name: "ada", tags: { disk: "ssd" }, isTrusted: true, hasUserPool: true };
@@ -38,13 +38,6 @@ testRows([
     hosts: [ADA, GRACE],
     fields: { "shop-a.users": undefined, "a.healthcheck": FROM_IMAGE, "shop-web.users": "image" },
     noted: /^Note: a, b \(user\): it will run as one user.* on grace\. Run muster machine.*$/,
-  },
-  {
-    name: "an older cluster gets neither",
-    services: { web: {} },
-    choices: {},
-    fields: { "shop-web.users": undefined, "web.healthcheck": undefined },
-    noted: /need version 0.8.0 on every member/,
   },
   {
     name: "a network file system keeps one user",
@@ -173,7 +166,7 @@ function fileWith(fields: JsonObject, web: JsonObject = {}) {
   return readApplication({ name: "shop-web", image: "app", volumes, programs: { web }, ...fields });
 }
 
-Deno.test("releases and volumes store the choices, which an older CLI cannot undo", () => {
+Deno.test("releases and volumes store the choices", () => {
   const chosen = fileWith({ users: "image" }, { healthcheck: FROM_IMAGE });
   const releases = [{ number: 1, application: chosen }];
   const owned = { data: { kind: "single", hasImageUsers: true } };
@@ -192,7 +185,5 @@ Deno.test("releases and volumes store the choices, which an older CLI cannot und
   for (const { after, record: fields, stored } of cases) {
     const record = recordOf(fields) as unknown as AppRecord;
     assertEquals(storedChoicesOf(record), stored, after);
-    checkChoicesKept(record, chosen);
-    if (stored) assertThrows(() => checkChoicesKept(record, fileWith({})), Error, "0.8.0", after);
   }
 });

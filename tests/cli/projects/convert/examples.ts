@@ -69,11 +69,11 @@ export function volume(source: string, target: string): JsonObject {
   return { type: "volume", source, target };
 }
 
-/** Converts an example. Without `hosts` or `choices`, version 0.7.0 has deployed its services. */
+/** Converts an example. Without `hosts` or `choices`, its services already run with one user. */
 export function convert(example: Example): Conversion {
-  const { existingVolumes = [], canStoreSecrets = true, hosts, undeployed = [] } = example;
+  const { existingVolumes = [], canStoreSecrets = true, hosts = [], undeployed = [] } = example;
   const released = { hasImageUsers: false, imageChecks: {} };
-  const names = hosts ? [] : Object.keys(example.services);
+  const names = example.hosts ? [] : Object.keys(example.services);
   const { choices = Object.fromEntries(names.map((name) => [`shop-${name}`, released])) } = example;
   const images = withDefaults(PLAIN_IMAGE, example.images);
   const options = { images, existingVolumes, canStoreSecrets, choices, hosts, undeployed };

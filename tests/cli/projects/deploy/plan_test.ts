@@ -15,7 +15,7 @@ function runsOnceAfter(once: boolean): boolean | undefined {
   const apps = convert({ ...SEEDED, options: { seeder: { once } } }).applications.map((app) => (
     { name: app.name, isDeployed: true, volumes: [], live: { release: 1, application: app.file } }
   ));
-  const view = { apps, canStoreSecrets: true, freeApps: 1 };
+  const view = { apps, hosts: [], canStoreSecrets: true, freeApps: 1 };
   const { services } = convertOrRefuse(projectOf(SEEDED), { view, approve: [] });
   return services.find(({ name }) => name === "seeder")?.runsOnce;
 }
@@ -41,9 +41,6 @@ Deno.test("a new service gets no default that an approved member could not run",
   const view = { ...EMPTY, hosts: [ADA, edge] };
   assertEquals(defaultsOf(example, view), ["image", "web"]);
   assertEquals(defaultsOf(example, view, ["edge"]), [undefined, "web"]);
-  const upgrading = { ...EMPTY, hosts: [ADA, { ...edge, isOlder: true as const }] };
-  assertEquals(defaultsOf(example, upgrading), ["image", "web"]);
-  assertEquals(defaultsOf(example, upgrading, ["edge"]), [undefined]);
 });
 
 Deno.test("a running service keeps its choices in another application", () => {

@@ -1,12 +1,11 @@
 /** Tests how an image's own `HEALTHCHECK` is read, and combined with a program's fields. */
-import { assert, assertEquals, assertThrows } from "@std/assert";
+import { assertEquals, assertThrows } from "@std/assert";
 import {
   processOptionsOf,
   withImageCheck,
 } from "../../../../lib/hosting/apps/agent/image_process.ts";
 import { programsOf, readApplication } from "../../../../lib/hosting/apps/config/mod.ts";
 import { describeImage } from "../../../../lib/hosting/apps/images/documents.ts";
-import { capabilitiesFor } from "../../../../lib/hosting/apps/master/checks/capabilities.ts";
 import { checkRequestedImages } from "../../../../lib/hosting/apps/master/requests/release_image.ts";
 import { healthNotes } from "../../../../lib/hosting/apps/master/status/warnings.ts";
 import { type AppRequest, withoutCheck } from "../../../../lib/hosting/apps/protocol/mod.ts";
@@ -81,10 +80,7 @@ Deno.test("a program's fields override its image's check one by one", () => {
   }
 });
 
-Deno.test("only a program that asks needs version 0.8.0, and a record of the check", () => {
-  const needsVersion = (program: object) =>
-    capabilitiesFor(applicationWith(program)).some(([name]) => name === "apps-0.8");
-  assert(needsVersion(ASKS) && !needsVersion({ healthcheck: "own" }));
+Deno.test("only a program that asks needs a record of the check", () => {
   const image = imageWith({ Healthcheck: TIMED });
   const deploy = (program: object, image: object) =>
     checkRequestedImages({ op: "deploy", image } as AppRequest<"deploy">, applicationWith(program));

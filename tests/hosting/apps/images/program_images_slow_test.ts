@@ -2,7 +2,6 @@
 import { assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import { existsSync } from "node:fs";
 import { readApplication } from "../../../../lib/hosting/apps/config/mod.ts";
-import { capabilitiesFor } from "../../../../lib/hosting/apps/master/checks/capabilities.ts";
 import type { AppView } from "../../../../lib/hosting/apps/protocol/mod.ts";
 import { eventually } from "../../../support/eventually.ts";
 import {
@@ -20,7 +19,7 @@ import { giveOwnTun, NEEDS_OWN_TUN } from "./own_tun.ts";
 
 const SITE = { name: "shop", image: "php", volumes: { site: { path: "/site" } } };
 
-Deno.test("a program's image and volumes are validated, and need every member upgraded", () => {
+Deno.test("a program's image and volumes are validated", () => {
   const nine = Object.fromEntries([..."abcdefgh"].map((name) => [name, { image: name }]));
   const secret = (access: object) => ({ mounts: { "/key": { secret: "KEY", ...access } } });
   const cases = [
@@ -42,10 +41,6 @@ Deno.test("a program's image and volumes are validated, and need every member up
   for (const { web, top, error } of cases) {
     const file = JSON.parse(JSON.stringify({ ...SITE, programs: { web }, ...top }));
     assertThrows(() => readApplication(file), TypeError, error);
-  }
-  for (const web of [{ image: "nginx" }, { volumes: ["site:/srv"] }]) {
-    const needed = capabilitiesFor(readApplication({ ...SITE, programs: { web } }));
-    assertEquals(needed.filter(([capability]) => capability === "apps-0.8").length, 1);
   }
 });
 

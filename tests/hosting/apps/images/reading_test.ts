@@ -14,7 +14,6 @@ import {
 } from "../../../../lib/hosting/apps/images/documents.ts";
 import { type ArchivedImage, openArchive } from "../../../../lib/hosting/apps/images/mod.ts";
 import { parseLogin } from "../../../../lib/hosting/apps/images/skopeo.ts";
-import { capabilitiesFor } from "../../../../lib/hosting/apps/master/checks/capabilities.ts";
 import { checkRequestedImages } from "../../../../lib/hosting/apps/master/requests/release_image.ts";
 import { ClusterError } from "../../../../lib/base/core/mod.ts";
 import { compress, digestOf, layer, ociArchive } from "../../../support/images.ts";
@@ -82,14 +81,6 @@ Deno.test("an invalid image setting in services.json is refused with the reason"
   for (const [reason, fields] of Object.entries(mistakes)) {
     assertThrows(() => readApplication({ ...FILE, ...fields }), TypeError, reason);
   }
-});
-
-Deno.test("an application with an image needs members of version 0.6 or later", () => {
-  const application = readApplication({ ...FILE, runtime: "node" });
-  assertEquals(readApplication(application), application);
-  assertEquals(capabilitiesFor(application), [["apps-0.6", 'A top-level "runtime"']]);
-  // An old member may ignore a top-level field, but refuses a program with this unknown field.
-  assert("needsRuntime" in application.programs["web"]!);
 });
 
 Deno.test("a login's registry follows the last @, so the password may have any character", () => {

@@ -1,7 +1,6 @@
 // Holders and standbys whose disks fail, and the rounds that a standby keeps.
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { ClusterError, isJsonObject, type Store } from "../../../../lib/base/core/mod.ts";
-import { StandbyKeeper } from "../../../../lib/hosting/apps/master/standby/mod.ts";
+import type { Store } from "../../../../lib/base/core/mod.ts";
 import type { ProblemList } from "../../../../lib/monitoring/problems/mod.ts";
 import { MountedDisk } from "../../../support/simulation/sim_disk.ts";
 import { assertRun, inject } from "../deploy_world.ts";
@@ -61,7 +60,7 @@ Deno.test("a standby whose rounds keep failing is replaced, but not by one that 
   assertEquals([world.ran("app", "v1"), await previous(world)], [[1], ["node2"]]);
 });
 
-Deno.test("a failing holder keeps its standby, and its lease under an older master", async () => {
+Deno.test("a failing holder keeps its standby, and a failing standby leaves its lease", async () => {
   using world = await StandbyWorld.deployed();
   const { machines } = world;
   machines.fileSystem(1).freeBytes = 0;
@@ -69,16 +68,6 @@ Deno.test("a failing holder keeps its standby, and its lease under an older mast
   assertEquals([world.standby, (await world.standbyView()).state], [2, "behind"]);
   machines.fileSystem(1).freeBytes = 2 ** 40;
 
-  using _older = inject(
-    StandbyKeeper.prototype,
-    "renew",
-    (renew) =>
-      function (this: StandbyKeeper, from, body) {
-        const failure = isJsonObject(body) && body["failure"];
-        if (!isJsonObject(failure) || !("isRemote" in failure)) return renew.call(this, from, body);
-        return Promise.reject(new ClusterError("BAD_REQUEST", 'Unknown field "isRemote"'));
-      },
-  );
   machines.fileSystem(2).freeBytes = 0;
   await machines.pass(30_000);
   assertStringIncludes((await world.standbyView()).problem!, "a round to node2 failed");

@@ -8,9 +8,7 @@
  */
 import { assertEquals } from "@std/assert";
 import type { VolumeList } from "../../../../lib/hosting/apps/protocol/mod.ts";
-import { VolumeService } from "../../../../lib/hosting/apps/volumes/mod.ts";
-import { ClusterError, type JsonObject } from "../../../../lib/base/core/mod.ts";
-import { assertRun, DAEMON, inject } from "../deploy_world.ts";
+import { assertRun, DAEMON } from "../deploy_world.ts";
 import { fileOn, VolumeWorld } from "./volume_world.ts";
 
 /** A cluster whose volume is on node1, and whose program can run anywhere. */
@@ -65,27 +63,6 @@ Deno.test("previous copies stay listed and usable until they are deleted on purp
   await world.succeed("undeploy", "shop");
   assertRun(await volume("delete"), 0);
   assertRun(await world.run("volume", "list"), 0, "There are no volumes");
-});
-
-Deno.test("a move or delete fails if a 0.5.0 member would lose its previous copy", async () => {
-  using world = await deployed();
-  // The members imitate version 0.5.0, which does not know the request `inventory`.
-  using _old = inject(
-    VolumeService.prototype,
-    "serve",
-    (serve) =>
-      function (this: VolumeService, body, call) {
-        if ((body as JsonObject)["op"] !== "inventory") return serve.call(this, body, call);
-        return Promise.reject(new ClusterError("BAD_REQUEST", '"op" is unknown'));
-      },
-  );
-  const volume = volumeCommand(world);
-  world.machines.fileSystem(1).put("/data1/volumes/shop/files.previous/data/count", "1000");
-  assertRun(await volume("move", "node2"), 0);
-  assertRun(await volume("delete", "--node", "node1"), 1, "would delete its previous copy");
-  assertRun(await volume("move", "node1"), 1, "upgrade it");
-  assertRun(await volume("delete", "--copy", "undated"), 0);
-  assertRun(await volume("delete", "--node", "node1"), 0);
 });
 
 Deno.test("a move fails if the programs do not start, and the volume can move back", async () => {

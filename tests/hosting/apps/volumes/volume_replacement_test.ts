@@ -5,7 +5,7 @@ import {
   VolumeDisk,
 } from "../../../../lib/hosting/apps/volumes/mod.ts";
 import { Moves } from "../../../../lib/hosting/apps/volumes/moves.ts";
-import { previousOf, UNDATED } from "../../../../lib/hosting/apps/volumes/previous.ts";
+import { previousOf } from "../../../../lib/hosting/apps/volumes/previous.ts";
 import { replaceCopy } from "../../../../lib/hosting/apps/volumes/replacement.ts";
 import { SYSTEM_FILES } from "../../../../lib/base/io/disk/file_system.ts";
 import { systemPorts } from "../../../../lib/base/io/mod.ts";
@@ -28,7 +28,7 @@ Deno.test("swapping a volume's copies loses none, whichever rename a crash prece
             Deno.readTextFileSync(`${disk.directoryOf(each)}/file`)
           );
         await disk.create(
-          previousOf({ ...place, id: UNDATED }),
+          { ...place, name: "pages.previous" },
           { ...marker, epoch: 3 },
           fill("previous"),
         );

@@ -2,7 +2,7 @@ import { failoverText } from "../../../../hosting/apps/protocol/mod.ts";
 import { ClusterError } from "../../../../base/core/mod.ts";
 import type { Command } from "../../../command.ts";
 import { AppSession } from "../app_session.ts";
-import { copyIn, deadlineOf, FLAGS, forceIn, viewIn, volumeOf } from "./arguments.ts";
+import { copyIn, deadlineOf, FLAGS, viewIn, volumeOf } from "./arguments.ts";
 import { afterMove, failoverBetween } from "./moving.ts";
 import { finish } from "./outcome.ts";
 
@@ -47,7 +47,7 @@ export const adoptCommand: Command = {
       volume,
       node,
       ...undoing,
-      ...forceIn(args),
+      force: args.isOn("force"),
     });
     for (const line of started.positions ?? []) session.say(line);
     const { standby, movingTo } = viewIn(started, args) ?? {};

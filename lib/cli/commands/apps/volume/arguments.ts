@@ -36,11 +36,6 @@ export function copyIn(args: ParsedArguments): { copy: string } | undefined {
   return copy === undefined ? undefined : { copy };
 }
 
-/** The request's `force` field. It is omitted unless set, because older versions reject it. */
-export function forceIn(args: ParsedArguments): { force: true } | undefined {
-  return args.isOn("force") ? { force: true } : undefined;
-}
-
 /** When `--timeout` expires. */
 export function deadlineOf(args: ParsedArguments, context: CommandContext): number {
   return context.ports().clock.now() + (timeoutOf(args) ?? Infinity);

@@ -4,9 +4,8 @@
  * gone, nor delete a newer *previous copy* (files set aside by a restore or move).
  */
 import type { AppRequest, VolumeList } from "../../../../hosting/apps/protocol/mod.ts";
-import { ClusterError, messageOf } from "../../../../base/core/mod.ts";
+import { ClusterError } from "../../../../base/core/mod.ts";
 import type { AppClient } from "../app_client.ts";
-import { previousCopiesOf } from "../app_text.ts";
 
 type Deletion = AppRequest<"delete-volume">;
 
@@ -25,18 +24,16 @@ export async function deleteVolume(
   const before = targetsIn(await look(), request);
   const isAllPrevious = request.previous === true && request.copy === undefined;
   const among = before.map(({ member, id }) => ({ member: member.id, id }));
-  const send = () =>
-    client.ask({ ...request, ...isAllPrevious && { among } }).catch((error) => {
-      // Masters before 0.8.0 refuse `among`, and only their message shows that.
-      if (isAllPrevious && messageOf(error).includes('field "among"')) return client.ask(request);
+  const list = await client.ask({ ...request, ...isAllPrevious && { among } }).catch(
+    async (error) => {
+      const isRefusal = ["BAD_REQUEST", "APP_NOT_FOUND"].includes(ClusterError.from(error).code);
+      const after = isRefusal && before.length > 0
+        ? await look().catch(() => undefined)
+        : undefined;
+      if (after !== undefined && isDone(request, before, after)) return after;
       throw error;
-    });
-  const list = await send().catch(async (error) => {
-    const isRefusal = ["BAD_REQUEST", "APP_NOT_FOUND"].includes(ClusterError.from(error).code);
-    const after = isRefusal && before.length > 0 ? await look().catch(() => undefined) : undefined;
-    if (after !== undefined && isDone(request, before, after)) return after;
-    throw error;
-  });
+    },
+  );
   const spared = targetsIn(list, request).filter((each) => isAllPrevious && !isIn(before, each));
   return { list, spared };
 }
@@ -44,7 +41,7 @@ export async function deleteVolume(
 function targetsIn({ volumes }: VolumeList, { volume, previous, copy, node }: Deletion): Target[] {
   const view = volumes.find(({ name }) => name === volume);
   if (view === undefined) return [];
-  const kept = previousCopiesOf(view);
+  const kept = view.previousCopies ?? [];
   if (previous || copy !== undefined) return kept.filter(({ id }) => id === (copy ?? id));
   const copies = view.copies.map(({ member }) => ({ member, id: "" }));
   return node === undefined ? [...copies, ...kept] : copies;

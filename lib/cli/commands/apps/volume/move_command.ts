@@ -4,7 +4,7 @@ import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG } from "../../../arguments/flag_v
 import type { Command } from "../../../command.ts";
 import { AppSession } from "../app_session.ts";
 import { awaitCopies } from "../copies.ts";
-import { deadlineOf, forceIn, viewIn, volumeOf } from "./arguments.ts";
+import { deadlineOf, viewIn, volumeOf } from "./arguments.ts";
 import { afterMove, failoverBetween } from "./moving.ts";
 import { finish, holdersOf, placeLines } from "./outcome.ts";
 import { printResult } from "../../../output/print_result.ts";
@@ -37,7 +37,8 @@ export const moveCommand: Command = {
     await using session = await AppSession.open(args, context);
     const run = { session, args, context, endAt: deadlineOf(args, context) };
     const from = args.text("from");
-    const request = { app, volume, node, ...from !== undefined && { from }, ...forceIn(args) };
+    const force = args.isOn("force");
+    const request = { app, volume, node, ...from !== undefined && { from }, force };
     const { target, ...started } = await session.ask({ op: "move-volume", ...request });
     const { movingTo, problem } = viewIn(started, args) ?? {};
     const moving = started.volumes.filter((each) =>

@@ -11,7 +11,6 @@ import { EXIT } from "../../../exit_code.ts";
 import { keptOverrides } from "../../../programs/overrides.ts";
 import { sanitize } from "../../../terminal/mod.ts";
 import type { AppSession } from "../app_session.ts";
-import { previousCopiesOf } from "../app_text.ts";
 import { awaitCopies } from "../copies.ts";
 import { ROLLOUT_OUTAGE_MS } from "../limits.ts";
 import { awaitPrograms, type VolumeRun } from "./programs.ts";
@@ -147,7 +146,7 @@ export function keptLines(view: VolumeView): string[] {
   const lines = view.copies.filter(({ state }) => state === "old").map(({ member: { name } }) =>
     `${name} keeps an old copy, until muster volume delete ${title} --node ${name}`
   );
-  const [newest, ...earlier] = previousCopiesOf(view).filter(({ member }) =>
+  const [newest, ...earlier] = (view.previousCopies ?? []).filter(({ member }) =>
     member.name === holder
   );
   if (newest === undefined) return lines;

@@ -1,4 +1,3 @@
-import { ClusterError } from "../../../../base/core/mod.ts";
 import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG } from "../../../arguments/flag_values.ts";
 import type { ParsedArguments } from "../../../arguments/flags.ts";
 import { RUN_FLAGS, runChoice } from "../../../arguments/repository_flags.ts";
@@ -6,7 +5,7 @@ import type { Command } from "../../../command.ts";
 import type { CommandContext } from "../../../context.ts";
 import { AppSession } from "../app_session.ts";
 import { rewindWarning } from "../database_notes.ts";
-import { deadlineOf, viewIn, volumeOf } from "./arguments.ts";
+import { deadlineOf, volumeOf } from "./arguments.ts";
 import { finish } from "./outcome.ts";
 
 /** `muster volume restore`. */
@@ -36,7 +35,6 @@ export const restoreCommand: Command = {
     const { app, volume } = volumeOf(args);
     const request = { app, volume, ...runChoice(args, context), node: args.text("to") };
     const endAt = deadlineOf(args, context);
-    await checkMasterKeepsCopies(args, context);
     const rewound = await warnOfDatabases(args, context);
     const { run, warnings } = await runTask(args, context, "restore-volume", request);
     await using session = await AppSession.open(args, context);
@@ -50,26 +48,6 @@ export const restoreCommand: Command = {
     return await finish({ session, args, context, endAt }, list);
   },
 };
-
-/**
- * Refuses a restore that could lose data: under a 0.5.0 master, a 0.5.0 member deletes the volume's
- * previous copy when it restores.
- */
-async function checkMasterKeepsCopies(
-  args: ParsedArguments,
-  context: CommandContext,
-): Promise<void> {
-  const { app, volume } = volumeOf(args);
-  await using session = await AppSession.open(args, context);
-  const view = viewIn(await session.ask({ op: "volumes", app }), args);
-  // Only a master since 0.6.0 reports `previousCopies`.
-  if (view?.previousCopies || !view?.copies.some(({ previous }) => previous)) return;
-  throw new ClusterError(
-    "NOT_SUPPORTED",
-    "The master has an older version, in which a restore can delete the previous copy: upgrade " +
-      `the cluster, or first run muster volume delete ${app}/${volume} --previous`,
-  );
-}
 
 /** Prints which databases a restore of this volume rewinds, if any, and returns that warning. */
 async function warnOfDatabases(args: ParsedArguments, context: CommandContext): Promise<string[]> {

@@ -27,10 +27,7 @@ export async function setupStateOn(
   member: Pick<VolumeHost, "id">,
   { app, name }: VolumePlace,
 ): Promise<SetupState> {
-  const state = await askMember(calls, member.id, { op: "setup", app, name }).catch((error) => {
-    // A member with version 0.6.0 does not know the operation. Its volumes count as set up.
-    if (ClusterError.from(error).code !== "BAD_REQUEST") throw error;
-  });
+  const state = await askMember(calls, member.id, { op: "setup", app, name });
   return state === "new" || state === "unfinished" ? state : "done";
 }
 

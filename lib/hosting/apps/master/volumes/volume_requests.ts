@@ -308,7 +308,6 @@ export class VolumeRequests {
         ? " other than previous ones: add --previous"
         : "";
       if (hosts.length === 0) throw refuse(`${only.name} ${why}${hint}`);
-      checkKeepsPrevious(only, { app, name });
       if (lacksCurrentCopy(record, name, all)) {
         throw refuse("the current copy is missing or away, so this one may be the last");
       }
@@ -340,12 +339,7 @@ export class VolumeRequests {
   /** Deletes previous copies by their ids, so that a delayed request cannot delete a newer one. */
   async deletePrevious(host: VolumeHost, copies: readonly PreviousCopy[]): Promise<void> {
     for (const { app, name, id } of copies) {
-      const request = {
-        op: "delete-previous",
-        app,
-        name,
-        ...!host.keepsOnePrevious && { id },
-      } as const;
+      const request = { op: "delete-previous", app, name, id } as const;
       await askMember(this.#dependencies.rpc.client, host.id, request);
     }
   }
@@ -451,7 +445,6 @@ export function checkUserPool(
 
 /** Throws unless a member can keep one more previous copy of a volume. */
 export function checkCanSetAside(host: VolumeHost, place: VolumePlace): void {
-  checkKeepsPrevious(host, place);
   const { length } = previousOn(host, place);
   if (length < PREVIOUS_COPIES) return;
   const title = `${place.app}/${place.name}`;
@@ -474,26 +467,12 @@ function checkExistingCopy(
     const command = `muster volume delete ${app}/${name} --node ${target.name}`;
     throw refuse(`${target.name} has another copy, which ${command} deletes`);
   }
-  if (target.keepsOnePrevious) {
-    throw refuse(
-      `${target.name} has an old copy, which its version cannot set aside: upgrade it, or ` +
-        `return to that copy with muster volume adopt ${app}/${name} ${target.name} --previous`,
-    );
-  }
   checkCanSetAside(target, { app, name });
-}
-
-function checkKeepsPrevious(host: VolumeHost, { app, name }: VolumePlace): void {
-  if (!host.keepsOnePrevious || previousOn(host, { app, name }).length === 0) return;
-  throw badRequest(
-    `${host.name} has an older version, which would delete its previous copy of ${app}/${name}: ` +
-      `upgrade it, or first run muster volume delete ${app}/${name} --previous --node ${host.name}`,
-  );
 }
 
 function checkTarget(record: AppRecord, target: VolumeHost): void {
   const { name, copies } = target;
-  if (copies === undefined) throw badRequest(`${name} does not answer, or has an older version`);
+  if (copies === undefined) throw badRequest(`${name} does not answer`);
   if (isAdmitted(record, target)) return;
   throw badRequest(`${name} may not vote, so first deploy ${record.name} with --approve ${name}`);
 }

@@ -158,7 +158,7 @@ export class VolumeRestores {
       const [newest] = selectedOn(target, request);
       if (newest === undefined) throw badRequest(`${target.name} has no ${notFound(request)}`);
       checkUserPool(target, { app, name }, newest);
-      copy = target.keepsOnePrevious ? "previous" : `previous-${newest.id}`;
+      copy = `previous-${newest.id}`;
     } else checkUserPool(target, { app, name }, copyOn(target, { app, name })?.marker ?? volume);
     await this.#start({ app, name }, planned, copy, volume?.id ?? requestId, requestId);
   }

@@ -4,7 +4,6 @@
  * sends the standby *rounds*: copies of the volumes' files.
  */
 import {
-  ClusterError,
   diskMessageOf,
   type Json,
   type Millis,
@@ -130,27 +129,14 @@ export class Holder {
   }
 
   async #request(): Promise<void> {
-    const { node, assignment } = this.#context;
+    const { node, assignment, requestLease, over } = this.#context;
     const report = await this.#report();
     const requestedAt = node.ports.clock.now();
-    const isGranted = await this.#send(report) === true;
+    const isGranted = await requestLease(report as unknown as Json, LEASE_CALL_MS, over) === true;
     const { standby } = assignment();
     const isGivenUp = standby !== undefined &&
       (standby.barrier === this.#givenUpAt || standby.holder.id !== node.id);
     if (isGranted && !isGivenUp) this.#lease.extend(requestedAt);
-  }
-
-  async #send(report: HolderReport): Promise<Json> {
-    const { requestLease, over } = this.#context;
-    try {
-      return await requestLease(report as unknown as Json, LEASE_CALL_MS, over);
-    } catch (error) {
-      const isRefused = error instanceof ClusterError && error.code === "BAD_REQUEST";
-      if (!isRefused || !report.failure?.isRemote) throw error;
-      // A master before 0.8.0 refuses `isRemote`, so the report is sent again without it.
-      const { isRemote: _unknown, ...failure } = report.failure;
-      return await this.#send({ ...report, failure });
-    }
   }
 
   async #report(): Promise<HolderReport> {

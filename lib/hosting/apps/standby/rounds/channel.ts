@@ -40,8 +40,8 @@ export type Request =
     readonly op: "commit";
     readonly capturedAt: number;
     readonly digest: number | null;
-    /** Whether the holder has crashed since its last round. Absent before version 0.8.0. */
-    readonly followsCrash?: boolean;
+    /** Whether the holder has crashed since its last round. */
+    readonly followsCrash: boolean;
   };
 
 /** One end of a stream. */

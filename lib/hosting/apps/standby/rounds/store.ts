@@ -127,7 +127,7 @@ export class RoundStore {
       channel,
       tree + 1,
     );
-    const { capturedAt, digest, followsCrash = false } = await this.#serveUntilCommit(
+    const { capturedAt, digest, followsCrash } = await this.#serveUntilCommit(
       channel,
       draft,
     );

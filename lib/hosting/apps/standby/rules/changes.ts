@@ -17,8 +17,7 @@ import {
 
 /**
  * A string that identifies the generation of these volumes. It also marks those with `"users":
- * "image"`. Versions before 0.8.0 compute it without the mark, and so refuse every request about
- * them.
+ * "image"`.
  */
 export function generationOf(volumes: Markers): string {
   return Object.entries(volumes).map(([name, { id, epoch, hasImageUsers }]) =>
