@@ -18,13 +18,12 @@ import { proveBrokenBuild } from "./machines/broken_build.ts";
 import { proveChecks, proveHostKeys } from "./machines/checks.ts";
 import { proveCuts } from "./machines/cuts.ts";
 import { proveEnvironments } from "./machines/environments.ts";
-import { buildBundle, buildRelease } from "./machines/images.ts";
+import { buildBundle } from "./machines/images.ts";
 import { enterLab, Lab } from "./machines/lab.ts";
-import { proveRelease } from "./machines/last_release.ts";
+import { proveLastRelease } from "./machines/last_release.ts";
 import { proveLateDatabase } from "./machines/late_database.ts";
 import { proveLifeCycle } from "./machines/life_cycle.ts";
 import { proveLostHost } from "./machines/lost_host.ts";
-import { proveOldRelease } from "./machines/old_release.ts";
 import { proveOtherSystems } from "./machines/other_systems.ts";
 import { provePowerLoss } from "./machines/power_loss.ts";
 import { proveRecovery } from "./machines/recovery.ts";
@@ -40,13 +39,11 @@ const SCENARIOS: Record<string, (lab: Lab) => Promise<void>> = {
   "cut-between": (lab) => proveCuts(lab, "between"),
   "life-cycle": proveLifeCycle,
   "environments": proveEnvironments,
-  "last-release": (lab) => proveRelease(lab, "released"),
-  "earlier-release": (lab) => proveRelease(lab, "0.5.0"),
+  "last-release": proveLastRelease,
   "lost-host": proveLostHost,
   "recovery": proveRecovery,
   "upgrade-and-recover": proveUpgradeAndRecover,
   "broken-build": proveBrokenBuild,
-  "old-release": proveOldRelease,
   "other-systems": proveOtherSystems,
   "late-database": proveLateDatabase,
   "checks": proveChecks,
@@ -56,9 +53,6 @@ const SCENARIOS: Record<string, (lab: Lab) => Promise<void>> = {
   "host-keys": proveHostKeys,
 };
 
-/** The scenarios that install versions 0.5.0 and 0.6.0, whose packages are built only for them. */
-const NEED_EARLIER = ["earlier-release", "old-release"];
-
 const all = Object.keys(SCENARIOS);
 const named = Deno.args.filter((word) => !["--verbose", "--serial"].includes(word));
 assert(named.every((name) => all.includes(name)), `The scenarios are ${all.join(", ")}`);
@@ -67,12 +61,7 @@ const waiting = Object.entries(SCENARIOS)
   .filter(([name]) => chosen.includes(name)).values();
 
 // The build cannot download its tools from inside the lab.
-if (!isInLab()) {
-  await buildBundle();
-  if (NEED_EARLIER.some((name) => chosen.includes(name))) {
-    for (const release of ["0.5.0", "0.6.0"] as const) await buildRelease(release);
-  }
-}
+if (!isInLab()) await buildBundle();
 const network = await enterLab();
 const tokens = await TokenWatch.start();
 const failed: string[] = [];

@@ -18,7 +18,7 @@ import { flowHandler } from "../support/clients/workflow_driver.mjs";
 import { inFolder } from "../support/in_folder.ts";
 import { outputOf } from "../support/output_of.ts";
 import { until } from "../support/polling.ts";
-import { mainOf, type Release } from "../support/release.ts";
+import { LAST_RELEASE, mainOf, type Release } from "../support/release.ts";
 import { FOUND, start, type VersionedNode } from "../support/versioned_node.ts";
 
 const TOP = new URL("../../", import.meta.url).pathname;
@@ -151,6 +151,7 @@ const releases = [
   { commit: "e6320a33", hasNotes: true },
   { commit: "cdff3962", hasNotes: true },
   { commit: "82234e66", hasNotes: true },
+  { commit: "4e32e387", hasNotes: true },
 ] as const;
 for (const { commit, hasNotes } of Deno.args.includes("--short") ? releases.slice(-1) : releases) {
   await inFolder(async (directory) => {
@@ -170,8 +171,8 @@ for (const { commit, hasNotes } of Deno.args.includes("--short") ? releases.slic
     const current = await versionOf(node, TOP, directory);
     for (const { parked, expected } of cases) {
       assertEquals(expected.results[0], ["a", null, "b", { value: "yes" }, "c", null]);
-      if (hasNotes) {
-        // A rollback needs this version to name its steps and notes as the release does.
+      if (commit === LAST_RELEASE) {
+        // A mixed cluster needs this version to name its steps and notes as the release does.
         const fresh = new Workflows(parked.language, flows);
         await fresh.park(current);
         assertEquals(await fresh.finish(current), expected);

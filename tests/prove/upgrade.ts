@@ -1,7 +1,8 @@
 /**
- * Upgrades three durable nodes from another version to this one as the manual describes, and rolls
- * them back, while clients of both versions use them. In between, a node of each version is the
- * master, admits a member of the other version, and answers that version's commands.
+ * Upgrades three durable nodes from another version to this one as the manual describes, while
+ * clients of both versions use them. In each round, two nodes upgrade and roll back. In between, a
+ * node of each version is the master, admits a member of the other version, and answers that
+ * version's commands. Then all three upgrade, which cannot be undone.
  *
  *     deno run --allow-all tests/prove/upgrade.ts --other DIR [--rounds 1] [--kill]
  *
@@ -209,15 +210,16 @@ const loads = [
   await Load.start("one of the other", other, upgraded.addresses.toReversed()),
 ];
 for (let round = 0; round < flagNumber("rounds", 1); round++) {
-  for (const tree of [OURS, other]) {
-    console.log(tree === OURS ? "To this version:" : "Back to the other:");
-    await upgraded.replace("ada", tree);
-    await upgraded.visit("ada", tree === OURS ? other : OURS);
-    await upgraded.visit("grace", tree);
-    await upgraded.replace("grace", tree);
-    await upgraded.replace("alan", tree);
-  }
+  console.log("Two nodes to this version:");
+  await upgraded.replace("ada", OURS);
+  await upgraded.visit("ada", other);
+  await upgraded.visit("grace", OURS);
+  await upgraded.replace("grace", OURS);
+  console.log("Back to the other:");
+  for (const name of ["ada", "grace"]) await upgraded.replace(name, other);
 }
+console.log("All to this version:");
+for (const name of ["ada", "grace", "alan"]) await upgraded.replace(name, OURS);
 for (const load of loads) await load.end();
 console.log(faults === 0 ? "Nobody noticed." : `${faults} faults`);
 Deno.exitCode = faults === 0 ? 0 : 1;

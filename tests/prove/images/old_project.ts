@@ -105,7 +105,6 @@ export class OldProject {
     for (const command of ["ps", "releases", "logs --lines 1000"]) {
       assertMatch(await laptop.run(`muster ${command} --project shop`), /shop-db/);
     }
-    await laptop.refused("muster rollback --project shop", /No deploy .* is on record/);
     await laptop.run("muster stop --project shop");
     assertEquals(await workersOn(this.#servers, "databases"), []);
     await laptop.run("muster start --project shop; muster restart --project shop");

@@ -25,20 +25,8 @@ export const SERVER_IMAGE = cachePath("server", IMAGE_SCRIPT);
 /** A layer over it: Node.js, and what a laptop would download from the npm registry. */
 export const LAPTOP_IMAGE = cachePath(`laptop-${Deno.version.deno}`, "deno.lock");
 
-/** The releases that scenarios install. A rolling upgrade must go through each of them in turn. */
-const PACKAGED_RELEASES = {
-  "0.5.0": "e6320a33",
-  "0.6.0": "cdff3962",
-  released: LAST_RELEASE,
-} as const;
-
-/** The name of a release that scenarios install. `released` is the last release. */
-export type PackagedRelease = keyof typeof PACKAGED_RELEASES;
-
-/** Whether `name` is that of a release that scenarios install. */
-export function isPackagedRelease(name: string): name is PackagedRelease {
-  return Object.hasOwn(PACKAGED_RELEASES, name);
-}
+/** The directory with the server package of the last release, as `muster.tar.gz`. */
+export const RELEASE_IMAGE = `${CACHE}/release-${LAST_RELEASE}`;
 
 /** Builds the images that are not in the cache. */
 export async function buildImages(): Promise<void> {
@@ -60,19 +48,9 @@ export async function buildImages(): Promise<void> {
     chown -hR ${ROOT_ID}:${ROOT_ID} "$1"
     chown -hR ${ADMIN_ID}:${ADMIN_ID} "$home"`,
   );
-  await buildRelease("released");
-}
-
-/** The directory with the server package of a release, as `muster.tar.gz`. */
-export function releaseImage(release: PackagedRelease): string {
-  return `${CACHE}/release-${PACKAGED_RELEASES[release]}`;
-}
-
-/** Builds the server package of a release, unless the cache has it. */
-export async function buildRelease(release: PackagedRelease): Promise<void> {
   await build(
-    releaseImage(release),
-    `git clone -qsn . "$1/source"; cd "$1/source"; git checkout -q ${PACKAGED_RELEASES[release]}
+    RELEASE_IMAGE,
+    `git clone -qsn . "$1/source"; cd "$1/source"; git checkout -q ${LAST_RELEASE}
     "${Deno.execPath()}" task tarball
     mv dist/*.tar.gz ../muster.tar.gz; rm -rf "$1/source"`,
   );

@@ -1,5 +1,5 @@
 /**
- * A scenario of the machines proof: upgrades a cluster that an older release of Muster has set up.
+ * A scenario of the machines proof: upgrades a cluster that the last release has set up.
  * Clients send HTTPS requests straight to the servers, without a load balancer, and none may fail.
  *
  * @module
@@ -7,49 +7,29 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { VERSION } from "../../../lib/base/core/mod.ts";
 import { httpsSite } from "./https.ts";
-import { isPackagedRelease, type PackagedRelease } from "./images.ts";
 import type { Lab } from "./lab.ts";
 import type { Laptop } from "./laptop.ts";
 import type { Machine } from "./machine.ts";
-import { installRelease, packageFor, type Variant } from "./packages.ts";
+import { installRelease, packageFor } from "./packages.ts";
 import { until } from "./shell.ts";
 import { underDirectLoad, visit, visitOnce, webProgram, writeShop } from "./site.ts";
 
-/** The releases that set up a cluster. */
-type FirstRelease = Exclude<PackagedRelease, "0.6.0">;
-
-/** The scenarios share a DNS server, so each needs its own domain. */
-const DOMAINS: Record<FirstRelease, string> = {
-  "0.5.0": "earlier.example.org",
-  released: "example.org",
-};
-
-/**
- * The builds to upgrade to from each release, in order. `released` is the last release, `current`
- * is this tree, and `next` is another build of this tree. Version 0.5.0 is tested because it leaves
- * a removed server's admin token valid, which the upgrades must revoke.
- */
-const UPGRADES: Record<FirstRelease, readonly Variant[]> = {
-  "0.5.0": ["0.6.0", "released", "next"],
-  released: ["current", "next"],
-};
-
-/** Sets up a cluster with `release`, upgrades it, adds a server, and removes another. */
-export async function proveRelease(lab: Lab, release: FirstRelease): Promise<void> {
+/** Sets up a cluster with that release, upgrades it twice, adds a server, and removes another. */
+export async function proveLastRelease(lab: Lab): Promise<void> {
   const [ada, grace, alan, edsger] = await lab.boot("ada", "grace", "alan", "edsger");
   const servers = [ada, grace, alan];
   const laptop = await lab.laptop();
   await laptop.skipNpx();
-  const www = `www.${DOMAINS[release]}`;
-  const api = `api.${DOMAINS[release]}`;
+  const www = "www.example.org";
+  const api = "api.example.org";
   const { site, certsSetup } = await httpsSite(laptop, grace, [www, api]);
   const programs = {
     web: webProgram({ port: 443, tls: "auto", hosts: [www] }),
     api: { ...webProgram({ port: 443, tls: "auto", hosts: [api], forward: true }), replicas: 2 },
   };
   await writeShop(laptop.machine, { programs });
-  const released = await packageFor(laptop, release);
-  const oldMuster = await installRelease(laptop, release);
+  const released = await packageFor(laptop, "released");
+  const oldMuster = await installRelease(laptop);
   const old = (words: string): Promise<string> => laptop.run(`${oldMuster} ${words}`);
   await old(`machine init ada grace alan edsger --install busybox ${released}`);
   await old("remove edsger");
@@ -58,16 +38,15 @@ export async function proveRelease(lab: Lab, release: FirstRelease): Promise<voi
   await visit(laptop, site, servers);
   lab.passed(`three servers serve HTTPS with ${await ada.run("muster --version")}`);
 
-  for (const variant of UPGRADES[release]) {
+  // `next` is another build of this tree.
+  for (const variant of ["current", "next"] as const) {
     const upgrade = `muster machine upgrade ${await packageFor(laptop, variant)}`;
     const requests = await underDirectLoad(site, servers, async () => {
       await laptop.run(upgrade);
       await visitOnce(laptop, site, servers);
     });
     const status = JSON.parse(await laptop.run("muster status --cluster --json"));
-    for (const { version } of status.members) {
-      assertEquals(version === VERSION, !isPackagedRelease(variant), version);
-    }
+    for (const { version } of status.members) assertEquals(version, VERSION);
     lab.passed(`an upgrade to the ${variant} build fails none of ${requests} direct requests`);
   }
   await assertTokenRefused(laptop, edsger);

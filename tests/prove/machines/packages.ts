@@ -5,12 +5,11 @@
  */
 import { createHash } from "node:crypto";
 import { VERSION } from "../../../lib/base/core/mod.ts";
-import { isPackagedRelease, type PackagedRelease, releaseImage, REPOSITORY } from "./images.ts";
+import { RELEASE_IMAGE, REPOSITORY } from "./images.ts";
 import type { Laptop } from "./laptop.ts";
 import { sh } from "./shell.ts";
 
 const DIRECTORY = "/run/packages";
-const EXITS = 'if [ "$1" = --data ]; then echo This build is broken >&2; exit 1; fi';
 
 /** A line for the top of `bin/muster`. The unit's first argument is `--data`. */
 const VARIANTS = {
@@ -18,19 +17,18 @@ const VARIANTS = {
   next: ":",
   /** Like a build for another system. */
   unusable: "exit 126",
-  exits: EXITS,
-  "0.5.0-exits": EXITS,
+  exits: 'if [ "$1" = --data ]; then echo This build is broken >&2; exit 1; fi',
   hangs: 'if [ "$1" = --data ]; then exec sleep infinity; fi',
   /** It claims to be two minor versions ahead. */
   distant: ":",
 };
 
-/** A kind of package. */
-export type Variant = keyof typeof VARIANTS | PackagedRelease;
+/** A kind of package. `released` is the last release. */
+export type Variant = keyof typeof VARIANTS | "released";
 
 /** Returns the path of a package. */
 export async function buildPackage(variant: Variant): Promise<string> {
-  if (isPackagedRelease(variant)) return `${releaseImage(variant)}/muster.tar.gz`;
+  if (variant === "released") return `${RELEASE_IMAGE}/muster.tar.gz`;
   const file = `${DIRECTORY}/${variant}.tar.gz`;
   const once = `mkdir -p ${file}.d; cd ${file}.d; exec 9< .; flock 9; [ ! -e ${file} ] || exit 0`;
   if (variant === "current") {
@@ -45,7 +43,7 @@ export async function buildPackage(variant: Variant): Promise<string> {
     `${once}; tar -xzf "$1"; sed -i "1a $2" */bin/muster
     sed -i -E 's/${VERSION}/${version}/g; s/-[0-9a-f]{12}/-${hash}/' */build.json
     tar -c * | gzip -1 > ${file}; rm -r ${file}.d/*`,
-    await buildPackage(variant === "0.5.0-exits" ? "0.5.0" : "current"),
+    await buildPackage("current"),
     VARIANTS[variant],
   );
   return file;
@@ -58,12 +56,11 @@ export async function packageFor(laptop: Laptop, variant: Variant = "current"): 
   return `--package ${path}`;
 }
 
-/** Unpacks a release on a laptop, and returns its command. */
+/** Unpacks the last release on a laptop, and returns its command. */
 export async function installRelease(
   laptop: Laptop,
-  release: PackagedRelease = "released",
 ): Promise<string> {
-  await packageFor(laptop, release);
-  await laptop.run(`mkdir ~/old; tar -xzf /srv/${release}.tar.gz -C ~/old --strip-components=1`);
+  await packageFor(laptop, "released");
+  await laptop.run("mkdir ~/old; tar -xzf /srv/released.tar.gz -C ~/old --strip-components=1");
   return "~/old/bin/muster";
 }

@@ -10,30 +10,22 @@ const NODE = "$(systemctl show muster -P MainPID)";
 const CROWDING = "crowd:320000:700000";
 
 /**
- * Proves that `muster machine` gives each host a user pool that lasts through reboots, upgrades and
- * rollbacks, and that a host without one is a member too.
+ * Proves that `muster machine` gives each host a user pool that lasts through reboots and
+ * upgrades, and that a host without one is a member too.
  */
 export async function proveUserPool(lab: Lab): Promise<void> {
   const [servers, laptop] = await Promise.all([lab.boot("ada", "grace"), lab.laptop()]);
   const [ada, grace] = servers;
   await laptop.skipNpx();
   await grace.run(`echo ${CROWDING} >> /etc/subuid`);
-  await machine("init ada grace", "released");
-  assertEquals(await rangeOf(ada), "");
-
-  const flag = await packageFor(laptop, "exits");
-  await laptop.refused(`muster machine upgrade ada ${flag}`, /previous build is back/);
-  await clusterOf(laptop, servers);
+  assertMatch(await machine("init ada grace"), /warning: grace: it has no 65535 free uids/);
   const range = await rangeOf(ada);
   assertMatch(range, /^muster:\d+:65535$/);
-  lab.passed("after a failed upgrade, the last release runs beside the pool");
-
-  assertMatch(await machine("upgrade"), /warning: grace: it has no 65535 free uids/);
   await clusterOf(laptop, servers);
   await assertHasPool(ada);
   assertEquals(await poolOf(grace), "");
   assertEquals(await grace.run("systemctl list-units --failed --no-legend 'muster*'"), "");
-  lab.passed("an upgrade adds the pool; a host with too few IDs says so, and is a member");
+  lab.passed("a host gets a pool; a host with too few IDs says so, and is a member");
 
   const [adaStart, graceStart] = await startTimesOf(servers);
   await grace.run("sed -i /^crowd:/d /etc/subuid");
@@ -59,13 +51,10 @@ export async function proveUserPool(lab: Lab): Promise<void> {
   await assertHasPool(ada);
   lab.passed("a boot pins the pool; if that fails, the node starts, and an upgrade repairs it");
 
-  await machine("upgrade", "released");
-  await ada.reboot();
-  await clusterOf(laptop, servers);
-  await machine("upgrade");
+  await machine("upgrade", "next");
   await assertHasPool(ada);
   assertEquals(await rangeOf(ada), range);
-  lab.passed("a rollback boots with the pool's units, and the range stays the same throughout");
+  lab.passed("another build keeps the pool, and the range stays the same throughout");
 
   async function machine(words: string, variant?: Variant): Promise<string> {
     const typed = `muster machine ${words} ${await packageFor(laptop, variant)}`;
