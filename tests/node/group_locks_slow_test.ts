@@ -4,7 +4,7 @@ import { connect } from "../../lib/mod.ts";
 import { EtcdServer, WHY_NO_ETCD } from "../support/etcd_server.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { ProcessCluster } from "../support/process_cluster.ts";
-import { HAS_RELEASES, mainOf } from "../support/release.ts";
+import { HAS_RELEASES, LAST_RELEASE, mainOf } from "../support/release.ts";
 import { SecuredCluster } from "../support/secured_cluster.ts";
 
 const SERVICES = {
@@ -35,8 +35,8 @@ async function checkSingleton(folder: string, ...flags: string[]): Promise<void>
   assertMatch(await site.ok("locks"), /group\/beat\/own/);
   if (!HAS_RELEASES || flags.length > 0) return;
 
-  // A member of release 0.5.0 must use the same lock, so that the singleton never runs twice.
-  await using released = new ProcessCluster(await mainOf("e6320a33"));
+  // A member of the last release must use the same lock, so that the singleton never runs twice.
+  await using released = new ProcessCluster(await mainOf(LAST_RELEASE));
   await released.start(
     "old",
     site.first,
@@ -52,10 +52,10 @@ async function checkSingleton(folder: string, ...flags: string[]): Promise<void>
 }
 
 if (!HAS_RELEASES) {
-  Deno.test.ignore("a singleton beside a 0.5.0 member (needs git's history)", () => {});
+  Deno.test.ignore("a singleton beside a released member (needs git's history)", () => {});
 }
 
-Deno.test("a client cannot block a singleton, but a 0.5.0 member that runs it does", () =>
+Deno.test("a client cannot block a singleton, but a released member that runs it does", () =>
   inFolder((folder) => checkSingleton(folder)));
 
 Deno.test("with etcd, a client cannot keep a singleton from starting", {

@@ -13,7 +13,7 @@ import { eventually } from "../support/eventually.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { codeOf } from "../support/local_cluster.ts";
 import { ProcessCluster, type ProcessNode } from "../support/process_cluster.ts";
-import { HAS_RELEASES, mainOf } from "../support/release.ts";
+import { HAS_RELEASES, LAST_RELEASE, mainOf } from "../support/release.ts";
 
 const path = (relative: string) => new URL(relative, import.meta.url).pathname;
 
@@ -58,7 +58,7 @@ Deno.test("a consumer on a --join machine has its rules and no more, until it st
     const founded = await found(cluster, `${folder}/ada`);
     const { ada, muster, environment } = founded;
     await muster("queue create mail");
-    const main = HAS_RELEASES ? await mainOf("a27030e0") : path("../../main.ts");
+    const main = HAS_RELEASES ? await mainOf(LAST_RELEASE) : path("../../main.ts");
     const library = main.replace("main.ts", "lib/mod.ts");
     const edsger = await join(cluster, folder, founded, {
       mailer: {
@@ -107,30 +107,6 @@ Deno.test("a consumer on a --join machine has its rules and no more, until it st
     assertEquals(await held, "finished");
   }));
 
-Deno.test({
-  name: "a program enqueues through a master of 0.2.0, which would revoke its leases",
-  ignore: !HAS_RELEASES,
-  fn: () =>
-    inFolder(async (folder) => {
-      await using old = new ProcessCluster(await mainOf("a27030e0"));
-      await using cluster = new ProcessCluster();
-      const founded = await found(old, `${folder}/ada`);
-      await founded.muster("queue create mail");
-      const command = `echo "$MUSTER_TOKEN" > ${folder}/token; echo written >&2; exec cat`;
-      const allow = ["enqueue:mail", "lock:*", "write:*"];
-      const edsger = await join(cluster, folder, founded, {
-        web: { command, protocol: "plain", allow },
-      });
-      // The word alone is also in the event that quotes the command.
-      await printed(edsger, '"text":"written"');
-      await using own = await connect({ clusterip: edsger.address, token: `@${folder}/token` });
-      const { id } = await own.queue("mail").put("x");
-      assert((await founded.muster(`queue job mail ${id} --json`)).includes("program:web"));
-      await own.kv.put("a", 1);
-      assertEquals(await codeOf(own.lock("a")), "NOT_SUPPORTED");
-    }),
-});
-
 /** Prints the number of members, and the addresses that its client would fail over to. */
 const PYTHON_CLIENT = `import queue, sys, muster
 client = muster.Client(sys.argv[1], token=sys.argv[2])
@@ -165,7 +141,7 @@ Deno.test("a program's client shows its token to no other member", () =>
     }).output();
     assertEquals(await new Blob([stdout, stderr]).text(), "2 []\n");
 
-    // Older clients do show the token to other members, which count the refusal but do not log it.
+    // A client that is told to does show it to another member, which counts that but logs nothing.
     await assertRejects(() => connect({ clusterip: ada.address, token }));
     assertMatch(await refusals(), /muster_refused_total/);
     assertNotMatch(JSON.stringify(ada.events), /Rejected/);

@@ -7,7 +7,6 @@ import { eventually } from "../support/eventually.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { failureOf } from "../support/local_cluster.ts";
 import { ProcessCluster, type ProcessNode } from "../support/process_cluster.ts";
-import { HAS_RELEASES, mainOf } from "../support/release.ts";
 import { SecuredCluster } from "../support/secured_cluster.ts";
 import { TmuxTerminal, WHY_NO_TMUX } from "../support/tmux.ts";
 import { MAIN } from "../support/main_module.ts";
@@ -231,38 +230,6 @@ Deno.test({
       const stored = text(etcd.folder);
       assert(keys.length > 0 && stored.includes("TLS_KEY"), "both were found");
       assertEquals(keys.filter((key) => stored.includes(key)), []);
-    }),
-});
-
-Deno.test({
-  name: "secrets are NOT_READY while a 0.2.0 voter is in the cluster, which is not disturbed",
-  ignore: !HAS_RELEASES,
-  fn: () =>
-    inFolder(async (folder) => {
-      await using released = new ProcessCluster(await mainOf("a27030e0"));
-      await using site = new Site(folder);
-      await site.found();
-      await site.join("grace", "--voter");
-      const token = await site.ok("token create --voter");
-      const old = await released.start("old", site.first, "--token", token);
-      await old.voters(3);
-      const assertNotReady = async (through: ProcessNode, commands = ["set shop A", "list"]) => {
-        for (const typed of commands) {
-          const { err } = await site.run(
-            `secret ${typed} --json --clusterip ${through.address}`,
-            "a",
-          );
-          assertEquals(JSON.parse(err).code, "NOT_READY", err);
-        }
-      };
-      await assertNotReady(site.first, ["set shop A"]);
-      await site.ok("secret list");
-      await assertNotReady(old);
-      await site.ok("transfer old");
-      await site.ok("kv put a 1");
-      await assertNotReady(site.first);
-      await released.leave(old);
-      await site.ok("secret set shop A", "a");
     }),
 });
 

@@ -6,12 +6,7 @@ import {
   restoreState,
   startComposedNode,
 } from "../../lib/node/mod.ts";
-import {
-  RESERVE_GATE,
-  Secrets,
-  SECRETS_TABLE,
-  type SecretUsers,
-} from "../../lib/hosting/secrets/mod.ts";
+import { Secrets, SECRETS_TABLE, type SecretUsers } from "../../lib/hosting/secrets/mod.ts";
 import {
   parseToken,
   prepareSecurity,
@@ -227,7 +222,7 @@ export class SecuredWorld {
         secrets = new Secrets(context, security.voterKeys, below, this.secretUsers);
         return { access: security.access, secrets: undefined, parts: [security, secrets] };
       },
-      tables: [SECURITY_TABLE, SECRETS_TABLE, RESERVE_GATE],
+      tables: [SECURITY_TABLE, SECRETS_TABLE],
     });
     return { node, identity, secrets };
   }

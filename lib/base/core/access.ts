@@ -43,8 +43,6 @@ export interface Rights {
   readonly isProgram?: boolean;
   /** A client token's current rules, for display. */
   readonly rules?: readonly string[];
-  /** Why it cannot hold leases now, although its rules may allow them. */
-  leaseFault?(): ClusterError | undefined;
   /** Whether the client has that permission. */
   allows(need: Need): boolean;
   /** Set once the token is revoked or has expired. */

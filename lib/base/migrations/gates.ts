@@ -1,3 +1,6 @@
+/** The gate of the secrets' table. Backups leave out both. */
+export const SECRET_GATE = "secret-reserve";
+
 /**
  * The empty tables with which 0.2.0 to 0.8.0 marked the first use of a feature. Their commands,
  * `NAME-enable`, stand in stored logs, and their sections in snapshots and backups.
@@ -8,7 +11,7 @@ export const RETIRED_GATES: readonly string[] = [
   "workflows",
   "compensation",
   "onephase",
-  "secret-reserve",
+  SECRET_GATE,
   "appfields",
   "dequeue",
   "appfields6",

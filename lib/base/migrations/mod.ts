@@ -8,4 +8,4 @@
  *
  * @module
  */
-export { RETIRED_GATES } from "./gates.ts";
+export { RETIRED_GATES, SECRET_GATE } from "./gates.ts";

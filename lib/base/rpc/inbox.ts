@@ -26,9 +26,8 @@ export function ownInbox(inbox: unknown, principal = "-"): string | undefined {
   const id = inbox.slice(inbox.lastIndexOf(".") + 1);
   const isOwn = inbox.startsWith(`${PREFIX}${principal}.`);
   if (!SHORT_ID.test(id)) return isOwn ? inbox : undefined;
-  // A client that has moved here from a 0.3.0 member still sends the long topic.
   const topic = inboxTopic(id, principal);
-  return isOwn || inbox === id || inbox === topic ? topic : undefined;
+  return inbox === id || inbox === topic ? topic : undefined;
 }
 
 /** A 64-bit hash. It need not resist forgery, because no client chooses its principal. */

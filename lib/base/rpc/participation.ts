@@ -66,8 +66,8 @@ export function notTransactional(service: string): ClusterError {
 export function streamInTransaction(name: string): ClusterError {
   return new ClusterError(
     "NOT_SUPPORTED",
-    `A stream cannot be in a transaction, as "${name}" is no XATMI server of version 0.5.0 or ` +
-      "later: pass { tx: null }",
+    `A stream cannot be in a transaction, as "${name}" is no XATMI server that supports ` +
+      "this: pass { tx: null }",
     { details: { capability: "transactions-0.5" } },
   );
 }

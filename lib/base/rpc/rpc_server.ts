@@ -234,10 +234,6 @@ export class RpcServer implements MessageHandler {
   ): ReturnType<ServiceHandler> {
     if (connection.peer.role === "member") {
       this.#registry.checkOpen(context.service);
-      // An older member has ignored the route, so this may be the wrong variant.
-      if (this.#registry.chooser?.isRouted?.(context.service) && !connection.supports("routes")) {
-        throw connection.refusalOf("routes");
-      }
       if (connection.link.standing !== undefined) this.#checkAccess(connection, body, context);
       context.traceparent = this.#traceparentOf(message);
       context.tracestate = tracestateOf(context.traceparent, message["tracestate"]);

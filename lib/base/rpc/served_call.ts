@@ -35,8 +35,6 @@ export interface ServiceChooser {
     fate: CallFate,
     options: ClientCallOptions,
   ): ReturnType<ServiceHandler>;
-  /** Whether the service has a route. */
-  isRouted?(service: string): boolean;
   /** Makes a nested call for a handler: see `CallContext.call`. */
   callWithin(
     context: CallContext,

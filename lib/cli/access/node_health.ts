@@ -188,7 +188,7 @@ async function unmetRequirements(
   const programs = await askServing(access, node, { op: "ps" }, CALL_TIMEOUT_MS).then(readPrograms)
     .catch((error: ClusterError) => {
       // Only a missing reply counts as unhealthy. Other errors are ignored: the token may lack the
-      // permission, and an older node may not support the request.
+      // permission.
       if (error.code === "TIMEOUT" || error.code === "UNREACHABLE") missing.push(error.message);
       return [];
     });
@@ -228,7 +228,7 @@ function unservedApplications(deploys: unknown): string[] {
   ];
 }
 
-/** A list in a section of the status, which an older node may lack. */
+/** A list in a section of the status, which a node without deploys lacks. */
 function listOf(section: unknown, field: string): string[] {
   const list = isJsonObject(section) ? section[field] : undefined;
   return Array.isArray(list) ? list.map(String) : [];

@@ -76,17 +76,14 @@ export async function askSecured(
 }
 
 async function askOnce(
-  { client, timeoutMs, ask }: ClusterAccess,
+  { client, timeoutMs }: ClusterAccess,
   { service, body, lack }: SecuredRequest,
 ): Promise<JsonObject> {
   try {
     // Only the connected member has seen the token.
     return await client.call({ service, body, node: client.node.id, timeoutMs }) as JsonObject;
   } catch (error) {
-    // Unsecured clusters lack this service, but so do secured ones of earlier versions.
-    const isPlain = ClusterError.from(error).code === "UNKNOWN_SERVICE" &&
-      (await ask({ type: "status" }))["security"] === undefined;
-    if (!isPlain) throw error;
+    if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") throw error;
     throw new ClusterError(
       "NOT_SECURED",
       `This cluster is not secured: ${lack}. Create a secured cluster with ` +

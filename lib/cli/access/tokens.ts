@@ -30,10 +30,7 @@ export interface TokenView {
   readonly usesLeft: number | null;
   readonly expiresAt: Millis | null;
   readonly note: string;
-  /**
-   * Whether it was stored on a host that has since been removed. Always false if the master runs
-   * Muster 0.5.0.
-   */
+  /** Whether it was stored on a host that has since been removed. */
   readonly isOrphaned: boolean;
 }
 

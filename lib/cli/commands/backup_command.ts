@@ -60,16 +60,14 @@ export const backupCommand: Command = {
           timeoutMs: access.timeoutMs,
           signal,
         }).catch(notWritten) as JsonObject;
-      // A role may allow a backup without `see`, and an older member may lack the service.
+      // A role may allow a backup without `see`.
       const status = await client.call({
         service: "muster.node",
         node,
         body: { type: "status" },
         timeoutMs: access.timeoutMs,
         signal,
-      }).catch((error) =>
-        ["FORBIDDEN", "UNKNOWN_SERVICE"].includes(error.code) ? {} : notWritten(error)
-      ) as JsonObject;
+      }).catch((error) => error.code === "FORBIDDEN" ? {} : notWritten(error)) as JsonObject;
       return await copyState(ask, file, {
         time: new Date(context.ports().clock.wallTime()).toISOString(),
         stale: args.isOn("stale"),

@@ -4,7 +4,7 @@ import {
   CERTS_REQUEST_MS,
   CERTS_SERVICE,
 } from "../../hosting/certificates/mod.ts";
-import { ClusterError, type Json, readPem } from "../../base/core/mod.ts";
+import { type Json, readPem } from "../../base/core/mod.ts";
 import { askSecured } from "../access/security_request.ts";
 import { targetOf } from "../access/with_client.ts";
 import { CLIENT_FLAGS, timeoutOf } from "../arguments/flag_values.ts";
@@ -130,11 +130,5 @@ async function ask(
     lack: "it cannot store certificates",
     isRepeatable: true,
     wholeMs: timeoutOf(args) ?? CERTS_REQUEST_MS,
-  }).catch((error) => {
-    if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") throw error;
-    throw new ClusterError(
-      "NOT_READY",
-      "That member or the master runs a version without certs: upgrade it",
-    );
   }) as unknown as CertificatesView;
 }

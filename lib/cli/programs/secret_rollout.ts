@@ -116,9 +116,6 @@ export function askSecrets<Reply>(
     isRepeatable: op !== "delete",
     wholeMs: Math.max(1, Math.min(withinMs, SECRET_REQUEST_MS)),
   }, doubt).catch((error) => {
-    if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") {
-      throw op === "set" ? doubt.explain(error) : error;
-    }
-    throw new ClusterError("NOT_READY", "That member runs a version without secrets: upgrade it");
+    throw op === "set" ? doubt.explain(error) : error;
   }) as Promise<Reply>;
 }

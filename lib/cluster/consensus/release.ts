@@ -116,10 +116,8 @@ export class Release {
     try {
       const request = { service: RELEASE_SERVICE, body, timeoutMs };
       return readAnswer(await this.#rpc.call(leader, request));
-    } catch (error) {
-      // An older master removes a voter only after it is gone.
-      const isOlder = error instanceof ClusterError && error.code === "UNKNOWN_SERVICE";
-      return isOlder ? { ok: true } : undefined;
+    } catch {
+      return undefined;
     }
   }
 

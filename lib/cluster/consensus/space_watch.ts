@@ -14,7 +14,7 @@ import type { RaftNode } from "./raft_node.ts";
 
 /**
  * Set to `disk` or `memory` while a replica has no room for more blobs, or to `freeing` if its next
- * snapshot will free some disk space. Version 0.2.0 reads that as `disk`.
+ * snapshot will free some disk space.
  */
 const FULL_TAG = `${RESERVED_TAG_PREFIX}full`;
 

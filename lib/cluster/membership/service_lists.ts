@@ -46,8 +46,8 @@ export function servicesInRecord(
 }
 
 /**
- * Service names that do not fit in a member's record. The record keeps the oldest, which members
- * before 0.3.0 can call, and a tag that changes with the list. Others then fetch the whole list.
+ * Service names that do not fit in a member's record. The record keeps the oldest, which others can
+ * call at once, and a tag that changes with the list. Others then fetch the whole list.
  */
 export class ServiceLists {
   /** The services of this node. */

@@ -7,7 +7,7 @@ import {
   type NodeId,
   sleep,
 } from "../../base/core/mod.ts";
-import { type AgreedTable, INTERRUPTED_ROTATION_GATE, type MasterLog } from "../state/mod.ts";
+import type { AgreedTable } from "../state/mod.ts";
 import type { AdmissionCalls } from "./admission_calls.ts";
 import { newClusterAuthority } from "./certificates.ts";
 import { offerKey } from "./key_sharing.ts";
@@ -58,7 +58,6 @@ export class AuthorityRotation {
   readonly #calls: AdmissionCalls;
   readonly #policy: PolicyKeeper;
   readonly #members: RotationMembers;
-  readonly #log: Pick<MasterLog, "enable" | "checkKnown"> | undefined;
   /** Announcements in flight. A step proposed behind one would advance the wrong rotation. */
   #announcing = 0;
 
@@ -69,9 +68,7 @@ export class AuthorityRotation {
     calls: AdmissionCalls,
     policy: PolicyKeeper,
     members: RotationMembers,
-    log?: Pick<MasterLog, "enable" | "checkKnown">,
   ) {
-    this.#log = log;
     this.#clock = clock;
     this.#identity = identity;
     this.#table = table;
@@ -97,7 +94,6 @@ export class AuthorityRotation {
     if (interrupts && (!isStolen || table.rotation?.admin !== undefined)) {
       throw new ClusterError("BAD_REQUEST", "The CA is already being rotated: see muster ca");
     }
-    if (interrupts) this.#log?.checkKnown(INTERRUPTED_ROTATION_GATE);
     const now = this.#now();
     const number = table.authorities.length + table.revision;
     const next = await newClusterAuthority(cryptography, cluster, number, now);
@@ -110,7 +106,6 @@ export class AuthorityRotation {
     if (2 * (lacking.size - 1) > this.#members.voters().length) {
       throw new ClusterError("NO_QUORUM", "No majority of the voters has accepted the new key");
     }
-    if (interrupts) await this.#log?.enable(INTERRUPTED_ROTATION_GATE);
     this.#identity.changed();
     const at = this.#now();
     const announced = { type: "security-announce", authority: record, overMs, at } as const;
@@ -163,7 +158,7 @@ export class AuthorityRotation {
     };
   }
 
-  /** Completes a normal rotation that only absent members delay. They would block the gate. */
+  /** Completes a normal rotation that only absent members delay. */
   async #stopWaitingForAbsent(): Promise<void> {
     const { rotation } = await this.#table.read();
     if (rotation?.step !== "switched" || rotation.admin !== undefined) return;

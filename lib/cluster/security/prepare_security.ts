@@ -99,8 +99,8 @@ async function returningIdentity(
     founding,
     isComing ? comingKey : undefined,
   );
-  identity.authorities = kept.authorities ?? [];
-  guard.removed = new Set(kept.removed ?? []);
+  identity.authorities = kept.authorities;
+  guard.removed = new Set(kept.removed);
   return identity;
 }
 

@@ -36,23 +36,17 @@ interface LiveToken extends TokenGrant {
  * The tokens of this node's programs. They exist only in memory, so they need no quorum, and no
  * other member accepts them.
  *
- * They have the form of a client token, which released libraries insist on. The id stands for the
+ * They have the form of a client token, which the libraries insist on. The id stands for the
  * node, and the secret tells the tokens apart.
  */
 export class ProgramTokens {
   readonly #identity: Pick<SecuredIdentity, "cryptography" | "current" | "signer">;
-  readonly #leaseFault: () => ClusterError | undefined;
   readonly #id: string;
   /** By the digest of the secret, so that the time of a lookup reveals nothing about it. */
   readonly #live = new Map<string, LiveToken>();
 
-  /** `leaseFault` says why programs cannot hold leases in this cluster yet, if so. */
-  constructor(
-    identity: Pick<SecuredIdentity, "cryptography" | "current" | "signer">,
-    leaseFault: () => ClusterError | undefined,
-  ) {
+  constructor(identity: Pick<SecuredIdentity, "cryptography" | "current" | "signer">) {
     this.#identity = identity;
-    this.#leaseFault = leaseFault;
     this.#id = `c${identity.cryptography.digest(identity.current.id).slice(0, 10)}`;
   }
 
@@ -129,7 +123,6 @@ export class ProgramTokens {
       over: undefined as ClusterError | undefined,
       onChange: new Signal(),
       allows: (need: Need) => rights.allows(need),
-      leaseFault: this.#leaseFault,
       leave: () => void sessions.delete(end),
     };
     const end = (fault: ClusterError): void => {
@@ -146,7 +139,7 @@ export class ProgramTokens {
 
 /**
  * A principal is part of the topics of its inboxes, so dots and wildcards are percent-encoded. One
- * that is too long for earlier versions ends in a digest of the name.
+ * that is too long for the owner of a lease ends in a digest of the name.
  */
 function principalOf(program: string, cryptography: Pick<Cryptography, "digest">): string {
   const encoded = encodeURIComponent(program.toWellFormed()).replaceAll("%2F", "/")

@@ -7,6 +7,7 @@ import {
   type MemberKind,
   type NodeId,
 } from "../../base/core/mod.ts";
+import { withKeptLists } from "../../base/migrations/security/mod.ts";
 import type { AuthorityKeys } from "./authority_keys.ts";
 import type { Cryptography } from "./cryptography.ts";
 import type { FoundedSecurity } from "./found_security.ts";
@@ -141,7 +142,7 @@ export function pairOf(
 }
 
 /** A secured node's stored state, from `SecuredIdentity.keep`. */
-export interface KeptSecurity {
+export type KeptSecurity = {
   /** Its certificate. */
   readonly certificate: MemberCertificate;
   /** The seal keys, in hex. */
@@ -149,16 +150,16 @@ export interface KeptSecurity {
   /** The credentials of a cluster that it has not finished creating. */
   readonly founding?: FoundedSecurity;
   /** The last known CAs. */
-  readonly authorities?: readonly AuthorityRecord[];
+  readonly authorities: readonly AuthorityRecord[];
   /** The removed members, in case it starts while there is no master. */
-  readonly removed?: readonly NodeId[];
+  readonly removed: readonly NodeId[];
   /** The private key of a pending renewal. */
   readonly comingKey?: string;
-}
+};
 
 /** Reads that state; `undefined` for an unsecured node. */
 export function readKeptSecurity(identity: Json | undefined): KeptSecurity | undefined {
   const kept = isJsonObject(identity) ? identity["certified"] : undefined;
   if (!isJsonObject(kept) || !isJsonObject(kept["certificate"])) return undefined;
-  return kept as unknown as KeptSecurity;
+  return withKeptLists(kept) as KeptSecurity;
 }

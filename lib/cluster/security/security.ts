@@ -1,6 +1,5 @@
 import {
   ADMIN_NEEDS,
-  capabilitiesIn,
   ClusterError,
   type ClusterId,
   isInteger,
@@ -9,7 +8,6 @@ import {
   type NodeId,
   parseAddress,
   sleep,
-  unsupported,
 } from "../../base/core/mod.ts";
 import { keepsNothing, type Leadership } from "../consensus/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
@@ -52,7 +50,7 @@ import {
   SECURITY_SERVICE,
 } from "./rules/mod.ts";
 import { WrongTokens } from "./wrong_tokens.ts";
-import { gateActions, type SecurityCommand } from "./security_commands.ts";
+import type { SecurityCommand } from "./security_commands.ts";
 import { SECURITY_TABLE, type SecurityTable } from "./security_table.ts";
 import { type SealedData, VoterKeys } from "./voter_keys.ts";
 import { TokenBook } from "./token_book.ts";
@@ -124,7 +122,6 @@ export class Security implements Part {
   readonly #members: RotationMembers;
   readonly #rotation: AuthorityRotation;
   readonly #over = new AbortController();
-  #isRepeatingRemovals = false;
   readonly #sealed: SealedData;
   readonly #start: SecurityStart;
 
@@ -156,7 +153,7 @@ export class Security implements Part {
     const warnTaken = warnOf("IDENTITY_TAKEN");
     const removed = () => identity.guard.removed;
     this.#issuer = new CertificateIssuer(clock, cryptography, keys, table, warnTaken, removed);
-    this.#tokens = new TokenAdmin(cryptography, table, wallTime, state.log);
+    this.#tokens = new TokenAdmin(cryptography, table, wallTime);
     this.#book = new TokenBook(table, wallTime);
     this.#leases = new LeaseReview(clock, state, this.#book);
     const lookup = (ids: readonly string[]) => this.#lookup(ids);
@@ -188,9 +185,9 @@ export class Security implements Part {
       ...this.#members,
       present,
     });
-    const asked = [calls, this.#policy, this.#members] as const;
-    this.#rotation = new AuthorityRotation(clock, identity, table, ...asked, this.#below.state.log);
-    const programs = new ProgramTokens(identity, () => this.#programLeaseFault());
+    const members = this.#members;
+    this.#rotation = new AuthorityRotation(clock, identity, table, calls, this.#policy, members);
+    const programs = new ProgramTokens(identity);
     this.#renewal.onRenewed.subscribe(() => programs.renewed());
     this.access = {
       isSecured: true,
@@ -275,7 +272,6 @@ export class Security implements Part {
       const reason = "An operator removed this node from the cluster";
       return this.#context.fail(new ClusterError("REMOVED", reason));
     }
-    if (this.#identity.kind === "voter") void this.#repeatRemovals(removed);
     for (const node of removed) {
       if (membership.member(node) !== undefined) membership.step({ type: "remove", node });
     }
@@ -286,24 +282,6 @@ export class Security implements Part {
       const { id, authority } = standing.identity;
       if (guard.removed.has(id)) connection.close("that member was removed from the cluster");
       else if (!counting.has(authority)) connection.close("its certificate is no longer valid");
-    }
-  }
-
-  /**
-   * Tells the master of the removals that its policy lacks. A master of version 0.7.0 forgets them
-   * with the table, and would admit those nodes again. After a failure, the next policy retries.
-   */
-  async #repeatRemovals(known: readonly NodeId[]): Promise<void> {
-    if (this.#isRepeatingRemovals) return;
-    this.#isRepeatingRemovals = true;
-    try {
-      for (const node of this.#identity.guard.removed.difference(new Set(known))) {
-        await this.#calls.leader({ op: "remove", node });
-      }
-    } catch {
-      // This member refuses those nodes meanwhile.
-    } finally {
-      this.#isRepeatingRemovals = false;
     }
   }
 
@@ -351,19 +329,6 @@ export class Security implements Part {
       .slice(0, REFERRED_VOTERS).map(({ address }) => address);
   }
 
-  /**
-   * A master of version 0.2.0 would revoke a program's lease as that of an unknown token, while the
-   * program still relies on its locks.
-   */
-  #programLeaseFault(): ClusterError | undefined {
-    const { membership, consensus: { view: { voters } } } = this.#below;
-    const older = membership.members().find((member) =>
-      (voters.includes(member.id) || (isLive(member.state) && !isObserver(member))) &&
-      !capabilitiesIn(member.tags, member.services).includes("program-leases")
-    );
-    return older && unsupported("program-leases", `Member ${older.name}`);
-  }
-
   /** Updates the hosts for which handshake slots are reserved. */
   #noteHosts(): void {
     const live = this.#below.membership.members().filter(({ state }) => isLive(state));
@@ -408,10 +373,8 @@ export class Security implements Part {
   /** Initializes the security table. It resumes after a crash. */
   async #found(founding: FoundedSecurity): Promise<void> {
     const { authorities: [first], tokens } = await this.#table.read();
-    if (first === undefined) {
-      await this.#table.propose(await gateActions(founding.command, this.#below.state.log));
-    }
-    // Earlier versions kept the tokens for good, even after they were revoked or the CA replaced.
+    if (first === undefined) await this.#table.propose({ ...founding.command, anyAction: true });
+    // Stored tokens may have been revoked since, or their CA replaced.
     const { pin, id } = founding.admin;
     if (first === undefined || (first.pin === pin && tokens.has(id))) {
       await this.#start.founded?.(founding);

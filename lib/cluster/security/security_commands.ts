@@ -1,5 +1,4 @@
 import {
-  ClusterError,
   isId,
   isInteger,
   isJsonObject,
@@ -7,7 +6,7 @@ import {
   type Millis,
   type NodeId,
 } from "../../base/core/mod.ts";
-import { type MasterLog, ROLE_ACTIONS_GATE } from "../state/mod.ts";
+import { actionsOfRoleCommand } from "../../base/migrations/security/mod.ts";
 import {
   type AuthorityRecord,
   checkAuthority,
@@ -35,6 +34,8 @@ export interface SecurityFound {
   readonly lifeMs: Millis;
   /** The roles from a backup, if the cluster is restored. */
   readonly roles: readonly RoleRecord[];
+  /** Says that the master has validated the actions, so that replicas accept any. */
+  readonly anyAction?: true;
 }
 
 /** Adds a token. */
@@ -73,7 +74,7 @@ export interface SecurityAnnounce {
   readonly overMs: Millis;
   /** If the old key is compromised, a new admin token; the rotation revokes all others. */
   readonly admin?: TokenRecord;
-  /** Whether it may take over from a normal rotation. Needs `INTERRUPTED_ROTATION_GATE`. */
+  /** Whether it may take over from a normal rotation. */
   readonly interrupts?: true;
   /** The master's clock, in Unix milliseconds. */
   readonly at: Millis;
@@ -97,6 +98,8 @@ export interface SecurityRole {
   readonly name: string;
   /** Its rules; `null` deletes it. */
   readonly rules: readonly string[] | null;
+  /** Says that the master has validated the actions, so that replicas accept any. */
+  readonly anyAction?: true;
 }
 
 /** Records an admission or a renewal. */
@@ -127,13 +130,13 @@ export const COMMAND_FAULTS: Readonly<
       (isInteger(lifeMs, 1) ? undefined : '"lifeMs" must be milliseconds') ??
       (Array.isArray(tokens) ? tokens.map(checkToken).find(isText) : "tokens must be an array") ??
       (Array.isArray(roles)
-        ? roles.map((role) => roleFault(role, anyAction === true ? "any" : "first")).find(isText)
+        ? roles.map((role) => roleFault(role, actionsOfRoleCommand(anyAction))).find(isText)
         : "roles must be an array"),
   "security-token": ({ token }) => checkToken(token),
   "security-revoke": ({ id }) => typeof id === "string" ? undefined : "a token needs an id",
   "security-role": ({ name, rules, anyAction }) => {
     if (!isRoleName(name)) return "a role name must consist of letters, digits and dashes";
-    return rules === null ? undefined : ruleFault(rules, anyAction === true ? "any" : "first");
+    return rules === null ? undefined : ruleFault(rules, actionsOfRoleCommand(anyAction));
   },
   "security-announce": ({ authority, overMs, at, admin }) =>
     checkAuthority(authority) ?? (admin === undefined ? undefined : checkToken(admin)) ??
@@ -144,28 +147,6 @@ export const COMMAND_FAULTS: Readonly<
     isId(node) && isInteger(at) ? undefined : "a removal needs an id and a time",
   "security-issue": ({ issue }) => checkIssue(issue),
 };
-
-/**
- * Prepares a command that defines roles. If they have later actions, the master validates them and
- * passes the version gate, and `anyAction` tells replicas not to check the actions again.
- *
- * @param log absent with the etcd backend, where only the writer applies a command.
- * @throws {ClusterError} `BAD_REQUEST`, or `NOT_READY` while a replica is too old.
- */
-export async function gateActions(
-  command: SecurityRole | SecurityFound,
-  log: Pick<MasterLog, "enable"> | undefined,
-): Promise<SecurityCommand & { anyAction?: true }> {
-  const roles = command.type === "security-found"
-    ? command.roles
-    : [[command.name, command.rules ?? []] as const];
-  const later = roles.filter(([, rules]) => ruleFault(rules, "first") !== undefined);
-  if (later.length === 0) return command;
-  const fault = later.map((role) => roleFault(role)).find(isText);
-  if (fault !== undefined) throw new ClusterError("BAD_REQUEST", fault);
-  await log?.enable(ROLE_ACTIONS_GATE);
-  return { ...command, anyAction: true };
-}
 
 function checkIssue(value: unknown): string | undefined {
   if (!isJsonObject(value)) return "a certificate's subject must be an object";

@@ -215,7 +215,7 @@ export class SecurityTable implements ReplicatedTable {
 
   #setRole(command: SecurityRole): object | CommandError {
     const { name, rules } = command;
-    const objection = this.objectionToRole(command);
+    const objection = this.#objectionToRole(command);
     if (objection !== undefined) return objection;
     if (rules === null) return { type: "security", changed: this.roles.delete(name) };
     this.roles.set(name, rules);
@@ -223,7 +223,7 @@ export class SecurityTable implements ReplicatedTable {
   }
 
   /** Why a role cannot be changed in that way; `undefined` if it can. */
-  objectionToRole({ name, rules }: SecurityRole): CommandError | undefined {
+  #objectionToRole({ name, rules }: SecurityRole): CommandError | undefined {
     if (Object.hasOwn(BUILT_IN_ROLES, name)) {
       return new CommandError("BAD_REQUEST", `The role "${name}" is built in`);
     }

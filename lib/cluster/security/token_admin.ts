@@ -9,7 +9,7 @@ import {
   type Millis,
   type NodeId,
 } from "../../base/core/mod.ts";
-import type { AgreedTable, MasterLog } from "../state/mod.ts";
+import type { AgreedTable } from "../state/mod.ts";
 import { rulesOf } from "./client_sessions.ts";
 import type { Cryptography } from "./cryptography.ts";
 import {
@@ -27,7 +27,7 @@ import {
   tokensOnHost,
   tokenText,
 } from "./rules/mod.ts";
-import { gateActions, type SecurityCommand, type SecurityRole } from "./security_commands.ts";
+import type { SecurityCommand, SecurityRole } from "./security_commands.ts";
 import type { SecurityTable } from "./security_table.ts";
 
 /** Options for a new token. */
@@ -91,15 +91,12 @@ export class TokenAdmin {
   readonly #cryptography: Cryptography;
   readonly #table: AgreedTable<SecurityTable, SecurityCommand>;
   readonly #wallTime: () => Millis;
-  readonly #log: MasterLog | undefined;
 
   constructor(
     cryptography: Cryptography,
     table: AgreedTable<SecurityTable, SecurityCommand>,
     wallTime: () => Millis,
-    log?: MasterLog,
   ) {
-    this.#log = log;
     this.#cryptography = cryptography;
     this.#table = table;
     this.#wallTime = wallTime;
@@ -127,7 +124,7 @@ export class TokenAdmin {
         roles: { ...BUILT_IN_ROLES, ...Object.fromEntries(table.roles) } as unknown as Json,
       };
     }
-    if (op === "role-put") return await this.#putRole(table, body);
+    if (op === "role-put") return await this.#putRole(body);
     const { kind, uses = null, lifeMs = null, roles = [], note = "", node } = body;
     if (!KINDS.includes(kind as TokenKind)) {
       throw new ClusterError("BAD_REQUEST", `"kind" must be one of ${KINDS.join(", ")}`);
@@ -192,14 +189,11 @@ export class TokenAdmin {
     };
   }
 
-  async #putRole(table: SecurityTable, { name, rules = null }: JsonObject): Promise<Json> {
+  async #putRole({ name, rules = null }: JsonObject): Promise<Json> {
     const command = { type: "security-role", name, rules } as SecurityRole;
     const fault = ruleFault(rules ?? []) ?? scopeFault(command.rules ?? []);
     if (fault !== undefined) throw new ClusterError("BAD_REQUEST", fault);
-    // The gate ends rollback, so a role that would be refused must not pass it.
-    const objection = table.objectionToRole(command);
-    if (objection !== undefined) throw ClusterError.from(objection.error);
-    await this.#table.propose(await gateActions(command, this.#log));
+    await this.#table.propose({ ...command, anyAction: true });
     return { name, rules } as Json;
   }
 

@@ -1,7 +1,5 @@
 import {
   CALL_TIMEOUT_MS,
-  capabilitiesIn,
-  type Capability,
   ClusterError,
   isJsonObject,
   isNonEmptyString,
@@ -18,7 +16,6 @@ import {
   SERVICE_NAME_CHARACTERS,
   Signal,
   sleep,
-  unsupported,
 } from "../../base/core/mod.ts";
 import type { Leadership } from "../consensus/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
@@ -29,11 +26,10 @@ import type { ReplicatedTable, TableKind } from "../state/store/mod.ts";
 import type { EventSink } from "../../base/wire/mod.ts";
 import { POLICY_TABLE, type PolicyCommand, ROUTE_TABLE } from "./policy_table.ts";
 import { checkPolicy, readPolicy, Route, type ServicePolicy } from "./routing/mod.ts";
-import { isLive } from "../membership/swim/mod.ts";
 
 /**
  * The tag in which the master announces the revision of the last policy change, so that members
- * without a replica reread them. It is a tag because older members gossip unknown tags too.
+ * without a replica reread them.
  */
 export const POLICIES_TAG: string = `${RESERVED_TAG_PREFIX}policies`;
 /** Milliseconds between attempts to propose a change. */
@@ -58,8 +54,6 @@ export interface SettingKind<Setting> {
   readonly noun: string;
   /** Its name is also that of the component, of the master's service, and of the tag. */
   readonly table: TableKind;
-  /** What every member must support before one is set. */
-  readonly requires?: Capability;
   /** The rights that a member needs for a change in a secured cluster. Default: none. */
   readonly memberNeeds?: readonly Need[];
   /** Throws `BAD_REQUEST` for one that cannot be set. Default: `read`. */
@@ -80,7 +74,6 @@ export const POLICY_KIND: SettingKind<ServicePolicy> = {
 export const ROUTE_KIND: SettingKind<Route> = {
   noun: "route",
   table: ROUTE_TABLE,
-  requires: "routes",
   memberNeeds: OPERATE_NEEDS,
   read: (value, service) => new Route(service, value),
 };
@@ -173,14 +166,8 @@ export class Policies<Setting = ServicePolicy> implements Part {
   /** Validates locally, because the master may run a different version. */
   async #serve(body: Json): Promise<Json> {
     const command = commandOf(this.#kind, body);
-    const { read, check = read, requires } = this.#kind;
+    const { read, check = read } = this.#kind;
     if (command.policy !== undefined) check(command.policy, command.service);
-    if (command.policy !== undefined && requires !== undefined) {
-      const older = this.#membership.members().find(({ state, tags, services }) =>
-        isLive(state) && !capabilitiesIn(tags, services).includes(requires)
-      );
-      if (older !== undefined) throw unsupported(requires, `Member ${older.name}`);
-    }
     return await this.#state.leaderCalls.call(`muster.${this.name}`, body, CALL_TIMEOUT_MS);
   }
 

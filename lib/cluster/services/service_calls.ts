@@ -99,10 +99,6 @@ export class ServiceCalls implements ServiceChooser {
     this.#routes.awaitLoad(loaded, routed);
   }
 
-  isRouted(service: string): boolean {
-    return this.#routes.has(service);
-  }
-
   /**
    * How many calls of a service may be in flight to this node's `slots` without being routed: those
    * that routing would keep here too, and would not repeat.

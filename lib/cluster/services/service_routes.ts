@@ -39,14 +39,10 @@ export class ServiceRoutes {
       : new Set(routed);
   }
 
-  /** Whether the service has a route. */
-  has(service: string): boolean {
-    return this.#routes.size > 0 && this.#routes.has(service);
-  }
-
-  /** Like `has`, but also true while the routes have not been read. */
+  /** Whether a service has a route, or may have one that has not been read yet. */
   mayHave(service: string): boolean {
-    return this.has(service) || this.loading !== undefined || this.#unread?.has(service) === true;
+    return (this.#routes.size > 0 && this.#routes.has(service)) || this.loading !== undefined ||
+      this.#unread?.has(service) === true;
   }
 
   /** The service that gets a call. Throws `NOT_READY` if an unread route may decide that. */

@@ -1,6 +1,5 @@
 import {
   ClusterError,
-  isFormat2Chunk,
   isJsonObject,
   isNonEmptyString,
   type Json,
@@ -37,7 +36,7 @@ interface OpenBackup {
 /**
  * Serves consistent snapshots of the whole state in chunks. Concurrent writes are not included.
  *
- *     {op: "begin", stale?}              ─► {backup, node, term, items, format?, secured?, roles?}
+ *     {op: "begin", stale?}              ─► {backup, node, term, items, format, secured?, roles?}
  *     {op: "chunk", backup, node, part}  ─► {chunk}, for part 0, 1, 2, … until {last: true}
  */
 export class Backups {
@@ -132,8 +131,8 @@ export class Backups {
     const unpin = this.#consensus.raft.pinBlobs();
     this.#open.set(id, { chunks, unpin, part: -1, answer: null, isDone: false, readAt, timer });
     const { term } = this.#consensus.raft.status();
-    const format = backup.types.some(isFormat2Chunk) ? { format: LATEST_FORMAT } : {};
-    return { backup: id, node, term, items: backup.count, ...format, ...state.backupNotes } as Json;
+    const { count: items } = backup;
+    return { backup: id, node, term, items, format: LATEST_FORMAT, ...state.backupNotes } as Json;
   }
 
   #next(id: unknown, part: unknown): Json {

@@ -111,7 +111,7 @@ export class Hold implements Part {
     if (!signal.aborted) start();
   }
 
-  /** The note for `status`. Released commands recognize it by the words before the colon. */
+  /** The note for `status`. The list of problems finds it by the words before the colon. */
   notes(): string[] {
     if (!this.isHeld) return [];
     return [
@@ -129,11 +129,7 @@ export class Hold implements Part {
     if (this.#isVoter) return this.isHeld;
     const request = { service: HOLD_SERVICE, body: null, timeoutMs: HOLD_CALL_MS };
     const ask = (voter: NodeId): Promise<boolean> =>
-      this.#rpc.call(voter, request).then((isHeld) => isHeld !== false, (error) => {
-        // A version without the service cannot be a voter of a held cluster.
-        if (ClusterError.from(error).code === "UNKNOWN_SERVICE") return false;
-        throw error;
-      });
+      this.#rpc.call(voter, request).then((isHeld) => isHeld !== false);
     return await Promise.any(this.#consensus.view.voters.map(ask)).catch(() => {
       throw new ClusterError("UNAVAILABLE", "This member has reached no voter since it started");
     });

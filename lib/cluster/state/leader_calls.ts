@@ -13,7 +13,6 @@ import {
 import { HANDOVER_MS, type Leadership, noMasterText, TRANSFER_SERVICE } from "../consensus/mod.ts";
 import { cancelled, type MemberCalls, type OutgoingRequest } from "../../base/rpc/mod.ts";
 import { Doubt } from "./access/mod.ts";
-import { olderLeader } from "./state_errors.ts";
 
 /** Error codes that suggest a new leader. The call had no effect unless it is marked in doubt. */
 const ELSEWHERE: ReadonlySet<string> = new Set(["NOT_MASTER", "SHUTTING_DOWN"]);
@@ -53,8 +52,8 @@ export class LeaderCalls {
    * @param timeoutMs covers everything, including the wait for a leader.
    * @param isRepeatable whether the call is idempotent. If so, it is resent as soon as the leader
    * changes, since the old one may be partitioned and never reply.
-   * @throws {ClusterError} `NO_QUORUM` if no leader appears in time, `NOT_READY` if its version
-   * lacks the service, `CANCELLED`, `SHUTTING_DOWN`, or the service's error.
+   * @throws {ClusterError} `NO_QUORUM` if no leader appears in time, `CANCELLED`, `SHUTTING_DOWN`,
+   * or the service's error.
    */
   async call(
     service: string,
@@ -82,10 +81,6 @@ export class LeaderCalls {
           ? this.#callUntilReplaced(leader, request)
           : this.#rpc.call(leader, request));
       } catch (error) {
-        // Members call only services that they have themselves, so the leader must be older.
-        if (error instanceof ClusterError && error.code === "UNKNOWN_SERVICE") {
-          throw olderLeader(this.#consensus.nameOf(leader), service);
-        }
         const isElsewhere = error instanceof ClusterError && ELSEWHERE.has(error.code) &&
           (isRepeatable || !isInDoubt(error));
         if (!isElsewhere) throw deadline.explain(error, startedAt, previous);

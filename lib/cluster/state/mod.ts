@@ -63,11 +63,6 @@ export {
 } from "./shared_state.ts";
 export { embeddedEngine } from "./embedded_state.ts";
 export { MasterLog } from "./master_log.ts";
-export {
-  EPOCH_TABLE,
-  INTERRUPTED_ROTATION_GATE,
-  ROLE_ACTIONS_GATE,
-  type TableKind,
-} from "./store/mod.ts";
+export { EPOCH_TABLE, type TableKind } from "./store/mod.ts";
 export * from "./lease_holders.ts";
 export { heldError, Hold } from "./hold.ts";

@@ -3,7 +3,6 @@ import type { NodeContext, Part } from "../../base/part/mod.ts";
 import type { CallTracer, MemberCalls, SystemService } from "../../base/rpc/mod.ts";
 import {
   askEngine,
-  commandsOf,
   type HeldLeases,
   KEY_VALUE_SERVICE,
   type KvClient,
@@ -71,8 +70,6 @@ export function servedBy(engine: StateEngine, holders?: LeaseHolders): SystemSer
     const { deadline, principal, traceparent } = context;
     const timeoutMs = Math.max(1, deadline - engine.clock.now());
     const asked = parseStateRequest(body, KEY_VALUE_SERVICE);
-    const fault = context.rights?.isProgram && grantsLease(asked) && context.rights.leaseFault?.();
-    if (fault) throw fault;
     holders?.record(asked, context);
     const request = principal === undefined ? asked : requestOf(principal, asked);
     // Other requests end at their deadline, which saves creating a signal.
@@ -84,11 +81,6 @@ export function servedBy(engine: StateEngine, holders?: LeaseHolders): SystemSer
     const answer = () => askShown(engine, request, options, context.rights);
     return await (asked.op === "watch" ? watching(principal, answer) : answer()) as Json;
   };
-}
-
-function grantsLease(request: StateRequest): boolean {
-  return (request.op === "apply" || request.op === "apply-all") &&
-    commandsOf(request).some(({ type }) => type === "lease-grant");
 }
 
 /** Sets the authenticated principal on every command, overriding any that the client sent. */

@@ -38,10 +38,7 @@ export interface StoredOrder {
   readonly placedAt: Millis;
 }
 
-/**
- * All that the cluster stores about a name. Version 0.4.0 carries fields that it does not know
- * along, and drops them when it stores a certificate.
- */
+/** All that the cluster stores about a name. */
 export interface HostRow {
   readonly host: string;
   readonly certificate?: StoredCertificate;

@@ -217,7 +217,6 @@ export class Certificates implements Part, AppCertificates {
     let warning: string | undefined;
     if (request.op === "setup") {
       const { reset = false } = request;
-      await this.#below.state.log?.checkKnown(CERTIFICATE_TABLE);
       warning = await this.#checkCa(request);
       await this.#store.setup(request, reset);
     }

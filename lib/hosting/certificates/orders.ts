@@ -159,7 +159,7 @@ export class Orders {
           const row = rowOf(rows, host);
           return row.claim === claim ? { put: [update(row)] } : undefined;
         });
-      // The key is unreadable if version 0.4.0 has re-encrypted the table.
+      // An order whose key cannot be decrypted is placed again.
       const key = store.open(order?.sealed, host);
       const update = await this.#attempt(acme, {
         ...claimed.account.settings,

@@ -36,6 +36,5 @@ export {
   ALERTS_OWNER,
   CLUSTER_OWNER,
   type ExportedSecret,
-  RESERVE_GATE,
   SECRETS_TABLE,
 } from "./secrets_table.ts";

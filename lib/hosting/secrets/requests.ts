@@ -75,8 +75,8 @@ export interface SecretsGrowth {
 export interface SecretsStaged {
   /** The names of which the next deploy takes another version than the live one. */
   readonly changed: readonly string[];
-  /** The names whose latest value is another, live or not. Absent before 0.8.0. */
-  readonly added?: readonly string[];
+  /** The names whose latest value is another, live or not. */
+  readonly added: readonly string[];
   /** What the values add to the table. */
   readonly growth: SecretsGrowth;
 }

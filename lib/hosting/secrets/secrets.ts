@@ -99,7 +99,7 @@ export class Secrets implements Part, AppSecrets, SealedData {
     this.#users = users;
     this.#table = table;
     const inUse = (app: string) => users.inUse(app);
-    const parts = { clock: node.ports.clock, table, log: below.state.log, keys, inUse };
+    const parts = { clock: node.ports.clock, table, keys, inUse };
     this.#writer = new SecretsWriter(parts, this.#over.signal);
     below.consensus.onApplied.subscribe(() => this.#follow());
   }
@@ -217,20 +217,14 @@ export class Secrets implements Part, AppSecrets, SealedData {
     if (Object.keys(versions).length === 0) return {};
     const { consensus: { leader, view }, rpc } = this.#below;
     const { id } = this.#node;
-    const body = { app, versions };
+    const body = { app, versions, isolates };
     const request = { service: SECRET_VALUES_SERVICE, body, timeoutMs: HOLDER_TIMEOUT_MS, signal };
-    // An older holder refuses the field, so it is sent only to one that asks for it.
-    const ask = (holder: NodeId) =>
-      rpc.client.call(holder, request).catch((error) => {
-        if (!isolates || !ClusterError.from(error).details?.["needsIsolation"]) throw error;
-        return rpc.client.call(holder, { ...request, body: { ...body, isolates } });
-      });
     let refusal: ClusterError | undefined;
     for (const holder of new Set([id, leader ?? id, ...view.voters, ...this.#keys.others])) {
       try {
         return holder === id
           ? this.#decryptFor(id, app, versions, isolates)
-          : await ask(holder) as SecretValues;
+          : await rpc.client.call(holder, request) as SecretValues;
       } catch (thrown) {
         const error = ClusterError.from(thrown);
         const isRefusal = error.code === "FORBIDDEN" || error.code === "BAD_REQUEST";
@@ -301,7 +295,6 @@ export class Secrets implements Part, AppSecrets, SealedData {
     const { op } = checked(SECRETS_REQUEST, body);
     const isRead = op === "list" || op === "rolled";
     const isRepeatable = isRead || op === "stage" || op === "compare";
-    // An older master refuses the field, and so stores nothing without its mark.
     const isRestricted = !isRead && lacksAdmin(rights);
     const relayed = { ...body as JsonObject, ...isRestricted && { isRestricted } };
     const { leaderCalls } = this.#below.state;
@@ -317,9 +310,6 @@ export class Secrets implements Part, AppSecrets, SealedData {
     const { isRestricted, ...given } = { ...body as JsonObject };
     const needsIsolation = isRestricted === true;
     const request = checked(SECRETS_REQUEST, given);
-    // Only these can be the table's first write, so only they need the version check. That check
-    // can fail just because a replica is down, which must not block the other operations.
-    if (request.op === "set" || request.op === "stage") await this.#checkVersions();
     if (needsIsolation) await this.#users.checkIsolated?.();
     switch (request.op) {
       case "set": {
@@ -368,25 +358,6 @@ export class Secrets implements Part, AppSecrets, SealedData {
       throw new ClusterError("NOT_SUPPORTED", "This node has no projects");
     }
     return this.#users.admit(staging, (isNeeded) => this.#writer.stage({ ...staging, isNeeded }));
-  }
-
-  /** Throws `NOT_READY` while a member that may vote has a version without secrets. */
-  async #checkVersions(): Promise<void> {
-    const { state: { log }, rpc, consensus } = this.#below;
-    if (log !== undefined) return log.checkKnown(SECRETS_TABLE);
-    if (this.#table.copy.revision > 0) return;
-    // With the etcd backend nothing diverges, but an older master would serve no secrets.
-    const request = { service: SECRET_VALUES_SERVICE, body: {}, timeoutMs: HOLDER_TIMEOUT_MS };
-    await Promise.all(
-      this.#keys.others.map((node) =>
-        rpc.client.call(node, request).catch((error) => {
-          if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") return;
-          const name = consensus.nameOf(node);
-          const reason = `${name} runs a version without secrets: upgrade it, or remove it`;
-          throw new ClusterError("NOT_READY", reason, { details: { missing: [name] } });
-        })
-      ),
-    );
   }
 
   #list(table: SecretsTable, only: string | undefined): SecretView[] {

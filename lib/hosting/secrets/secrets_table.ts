@@ -3,7 +3,6 @@ import { array, boolean, integer, object, string } from "../../base/core/shapes/
 import type { SealRecord } from "../../cluster/security/mod.ts";
 import {
   CommandError,
-  featureGate,
   type ReplicatedTable,
   sectionOf,
   type SnapshotContents,
@@ -41,11 +40,11 @@ export interface SecretRow extends SecretId {
   readonly setAt: Millis;
   /** Whether it was encrypted with a key that was then declared compromised. */
   readonly isExposed?: boolean;
-  /** Marks a deletion, whose value is empty. Needs {@linkcode RESERVE_GATE}. */
+  /** Marks a deletion, whose value is empty. */
   readonly isDeleted?: boolean;
-  /** Marks a change without `admin`, since a variable can run code. Needs the same gate. */
+  /** Marks a change without `admin`, since a variable can run code. */
   readonly needsIsolation?: boolean;
-  /** The project that staged it: see `staging.ts`. Needs the gate of version 0.7.0's fields. */
+  /** The project that staged it: see `staging.ts`. */
   readonly stagedBy?: string;
 }
 
@@ -75,7 +74,7 @@ export interface SecretsWrite {
   readonly put: readonly SecretRow[];
   /** Rows to delete, by `idOf`. */
   readonly drop: readonly string[];
-  /** Whether the rows may also take `SECRETS_RESERVE_BYTES`. Needs {@linkcode RESERVE_GATE}. */
+  /** Whether the rows may also take `SECRETS_RESERVE_BYTES`. */
   readonly usesReserve?: boolean;
 }
 
@@ -97,12 +96,6 @@ const WRITE = object({
   key: object({ pin: string, seal: string, sealedKey: string, authority: string }),
   usesReserve: boolean,
 });
-
-/**
- * Guards `usesReserve`, `isDeleted` and `needsIsolation`, which version 0.3.0 refuses. A backup has
- * no rows, and needs no gate.
- */
-export const RESERVE_GATE: TableKind = { ...featureGate("secret-reserve"), isSecret: true };
 
 /** The replicated table of encrypted secrets. A backup has only their names. */
 export const SECRETS_TABLE: TableKind = {
@@ -128,10 +121,7 @@ export function idOf({ app, name, version }: SecretId): string {
   return `${app}/${name}/${version}`;
 }
 
-/**
- * What a ciphertext is bound to, so that it cannot be moved to another row. It includes the mark:
- * with the etcd backend, no gate stops an older version that would ignore it.
- */
+/** What a ciphertext is bound to, so that it can neither move to another row nor lose its mark. */
 export function bindingOf(row: SecretId & Pick<SecretRow, "needsIsolation">): string {
   return row.needsIsolation ? `${idOf(row)}/isolated` : idOf(row);
 }

@@ -1,6 +1,6 @@
 import { type Clock, ClusterError, sleep, utf8Bytes } from "../../base/core/mod.ts";
 import type { VoterKeys } from "../../cluster/security/mod.ts";
-import type { AgreedTable, MasterLog } from "../../cluster/state/mod.ts";
+import type { AgreedTable } from "../../cluster/state/mod.ts";
 import { CommandError } from "../../cluster/state/store/mod.ts";
 import type { SecretsInUse, SecretValues, SecretVersions, Staging } from "./app_secrets.ts";
 import {
@@ -20,7 +20,6 @@ import {
   idOf,
   isApp,
   latestOf,
-  RESERVE_GATE,
   type SecretRow,
   type SecretsKey,
   type SecretsTable,
@@ -42,8 +41,6 @@ function nextVersion({ revision }: SecretsTable, live: SecretVersions): number {
 export interface WriterParts {
   readonly clock: Clock;
   readonly table: AgreedTable<SecretsTable, SecretsWrite>;
-  /** Absent with the etcd backend, where one member applies a command for all. */
-  readonly log: Pick<MasterLog, "enable"> | undefined;
   readonly keys: VoterKeys;
   inUse(app: string): SecretsInUse | undefined;
 }
@@ -63,7 +60,6 @@ export interface StagedValues extends Staging {
 export class SecretsWriter {
   readonly #clock: Clock;
   readonly #table: AgreedTable<SecretsTable, SecretsWrite>;
-  readonly #log: WriterParts["log"];
   readonly #keys: VoterKeys;
   readonly #inUse: (app: string) => SecretsInUse | undefined;
   readonly #signal: AbortSignal;
@@ -73,8 +69,7 @@ export class SecretsWriter {
   #offered: SecretsKey | undefined;
 
   /** `signal` ends waits when the node stops. */
-  constructor({ clock, table, log, keys, inUse }: WriterParts, signal: AbortSignal) {
-    this.#log = log;
+  constructor({ clock, table, keys, inUse }: WriterParts, signal: AbortSignal) {
     this.#clock = clock;
     this.#table = table;
     this.#keys = keys;
@@ -387,7 +382,6 @@ export class SecretsWriter {
       revision: base + 1,
       ...change,
     });
-    // Check first: even a refused command would mark the data as unreadable for older versions.
     const rows = table.rowsAfter(write);
     if (rows instanceof CommandError) {
       if (rows.error.code !== "NO_SPACE" || !write.usesReserve) throw ClusterError.from(rows.error);
@@ -395,9 +389,6 @@ export class SecretsWriter {
         "The secrets are nearly full, and values in use are kept until their rollout " +
         "has succeeded: change fewer at a time, or delete some";
       throw new ClusterError("NO_SPACE", reason);
-    }
-    if (write.usesReserve || write.put.some((row) => row.isDeleted || row.needsIsolation)) {
-      await this.#log?.enable(RESERVE_GATE);
     }
     if (key === undefined || key === table.key) return void await this.#table.propose(write);
     const isExposed = this.#keys.authority?.isBreak === true;

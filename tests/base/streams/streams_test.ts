@@ -1,11 +1,9 @@
 import { EventEmitter, on } from "node:events";
-import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { ClusterError, connect, type Node } from "../../../lib/mod.ts";
 import { foundSecured } from "../../clients/secured_node.ts";
 import { eventually } from "../../support/eventually.ts";
 import { failureOf, LocalCluster } from "../../support/local_cluster.ts";
-import { ProcessCluster } from "../../support/process_cluster.ts";
-import { HAS_RELEASES, mainOf } from "../../support/release.ts";
 import {
   handleAll,
   INPUT_CASES,
@@ -152,41 +150,6 @@ Deno.test("roles apply to streams and forwards", async () => {
   await setRole("user", ["see"]);
   assertEquals((await failureOf(stream.result)).code, "FORBIDDEN");
 });
-
-Deno.test(
-  "a released member in the path is refused by name",
-  { ignore: !HAS_RELEASES },
-  async () => {
-    await using cluster = new LocalCluster();
-    await using processes = new ProcessCluster(await mainOf("be12f763"));
-    const node = await cluster.found();
-    handleAll(node);
-    const old = await processes.start("old", node);
-    await using viaOld = await connect({ clusterip: [old.address] });
-    await using viaNew = await connect({ clusterip: [node.address] });
-    await viaOld.offer({ front: (_, context) => context.forward("echo") });
-    await seesOffers(node, "front");
-    for (
-      const attempt of [
-        () => viaOld.stream("count", 1).result,
-        () => viaNew.stream("front").result,
-        () => node.stream("echo", 1, { node: "old" }).result,
-        () => viaOld.call("handover", { service: "echo", body: 1 }),
-        () => viaNew.call("front"),
-      ]
-    ) {
-      const { code, message } = await failureOf(attempt());
-      assertMatch(
-        `${code} ${message}`,
-        /^NOT_SUPPORTED Member old does not support (streams|forward)/,
-      );
-    }
-    assertEquals(await viaOld.call("count", 2), [0, 1]);
-    // Every member offers echo, and some of these keys choose the old one first.
-    for (const key of "abcdefgh") assertEquals(await node.stream("echo", 1, { key }).result, 1);
-    await Promise.all([viaOld.close(), processes.leave(old)]);
-  },
-);
 
 Deno.test("the end of a stream releases its source and the streams that it opened", async () => {
   await using cluster = new LocalCluster();

@@ -18,7 +18,7 @@ Deno.test("backup reports its revision, outside the backup data", async () => {
   const text = machines.files.get("/state") ?? "";
   const [about = "", ...parts] = text.trimEnd().split("\n");
   const { time, node, ...rest } = JSON.parse(about);
-  assertEquals(rest, { type: "muster-backup", format: 1, stale: false, term: 1 });
+  assertEquals(rest, { type: "muster-backup", format: 2, stale: false, term: 1 });
   const { out } = await backup("/stale", "--stale", "--json");
   assertEquals(JSON.parse(out), { file: "/stale", revision: 4, parts: parts.length - 1, node });
   assertEquals(JSON.parse(machines.files.get("/stale")?.split("\n")[0] ?? "").stale, true);

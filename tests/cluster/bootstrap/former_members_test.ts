@@ -1,12 +1,11 @@
-import { assert, assertEquals } from "@std/assert";
+import { assertEquals } from "@std/assert";
 import { Signal } from "../../../lib/base/core/mod.ts";
 import { ABSENT_MEMBERS, REMOVED_MEMBERS } from "../../../lib/cluster/bootstrap/limits.ts";
 import { FormerMembers } from "../../../lib/cluster/bootstrap/mod.ts";
 import type { MembershipService } from "../../../lib/cluster/membership/mod.ts";
-import { AdmissionCalls } from "../../../lib/cluster/security/admission_calls.ts";
 import type { Run } from "../../support/cli_harness.ts";
 import { type MachineProgram, SimulatedMachines } from "../../cli/simulated_machines.ts";
-import { assertRun, DeployWorld, inject } from "../../hosting/apps/deploy_world.ts";
+import { assertRun, DeployWorld } from "../../hosting/apps/deploy_world.ts";
 import { forgetTheGone } from "./forget_the_gone.ts";
 
 const idOf = (number: number) => `00000000-0000-7000-8000-${String(number).padStart(12, "0")}`;
@@ -76,30 +75,6 @@ Deno.test("a forgotten voter stays out after the CA is rotated, even with a new 
   machines.files.set("/token", `${token}`);
   assertRun(await comeBack(machines, "--token", "@/token"), 4, "was removed");
   assertEquals(namesIn(await world.succeed("members", "--json")), ["node1", "node2"]);
-});
-
-Deno.test("a voter tells the master again of a removal that the master has forgotten", async () => {
-  using world = await DeployWorld.of([[], [], []]);
-  const { members } = JSON.parse(await world.succeed("members", "--json"));
-  const { id } = members.find(({ name }: { name: string }) => name === "node3");
-  await world.succeed("remove", "node3");
-  const repeated: unknown[] = [];
-  // Like version 0.7.0, this master's policy has only what is in the table.
-  using _older = inject(AdmissionCalls.prototype, "leader", (leader) => {
-    return async function (this: AdmissionCalls, request, ...rest) {
-      const reply = await leader.call(this, request, ...rest);
-      if (request["op"] === "remove") repeated.push(request["node"]);
-      return request["op"] === "policy" && repeated.length === 0
-        ? { ...reply, removed: [] }
-        : reply;
-    };
-  });
-  await world.succeed("token", "create", "--join");
-  await world.machines.pass(10_000);
-  await world.succeed("token", "create", "--join");
-  await world.machines.pass(10_000);
-  assertEquals(new Set(repeated), new Set([id]));
-  assert(repeated.length <= 4, `${repeated.length} repeats`);
 });
 
 /** A record, with what it asks of the member list. */

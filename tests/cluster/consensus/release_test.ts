@@ -207,10 +207,6 @@ Deno.test("a release is retried with each new master until the timeout", async (
     const refused = { ok: false, silent: [...silent] };
     assertEquals(await stubborn.comesTo(stubborn.release.run(VOTER)), [refused, PATIENCE_MS]);
   }
-  // One that is too old to be asked lets it go when it is gone.
-  const older = new Mastery();
-  older.answer = () => Promise.reject(new ClusterError("UNKNOWN_SERVICE", "there is none"));
-  assertEquals(await older.comesTo(older.release.run(VOTER)), [{ ok: true }, 0]);
 });
 
 Deno.test("a leaving voter is told once for whom it waits", async () => {

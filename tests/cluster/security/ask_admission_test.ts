@@ -231,6 +231,7 @@ Deno.test("a member is told that its token is for another cluster than its folde
     ...{ guard: new LinkGuard(certificates, () => clock.time) },
     ports: { clock, network: asking.network },
   };
-  const [error] = await asking.over(presentCertificate(returning, { certificate, sealKeys: [] }));
+  const kept = { certificate, sealKeys: [], authorities: [], removed: [] };
+  const [error] = await asking.over(presentCertificate(returning, kept));
   assertEquals((error as ClusterError).code, "OTHER_CLUSTER");
 });

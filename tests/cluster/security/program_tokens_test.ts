@@ -9,7 +9,7 @@ const agreed = await AgreedSecurity.founded();
 
 function tokensOf(id: string): ProgramTokens {
   const identity = { cryptography: agreed.certificates, signer: "a".repeat(64), current: { id } };
-  return new ProgramTokens(identity as unknown as SecuredIdentity, () => undefined);
+  return new ProgramTokens(identity as unknown as SecuredIdentity);
 }
 
 Deno.test("a program's token works on its own node until it is revoked", () => {

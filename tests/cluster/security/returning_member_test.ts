@@ -76,7 +76,7 @@ async function comesBackBy(how: Return): Promise<string> {
     members: [{ host: "a", port: 1 }],
     keepComing: (privateKey: string) => void (coming = privateKey),
   };
-  const kept = { certificate, authorities: known, sealKeys: [] };
+  const kept = { certificate, authorities: known, sealKeys: [], removed: [] };
   try {
     const shown = await presentCertificate(returning, kept);
     const asked = dialled.length === 0 ? "" : `refused as ${dialled[0]}, `;

@@ -69,7 +69,7 @@ function backupsOf(chunks: number | undefined, replicas: NodeId[] = []) {
 Deno.test("a backup is read part by part to its last, and a lost answer is given again", async () => {
   const { serve, chunk, reads, copy, clock, backups } = backupsOf(2);
   const begun = await serve({ op: "begin" }) as { backup: number };
-  const told = { backup: 0, node: "n1", term: 7, items: 9 };
+  const told = { backup: 0, node: "n1", term: 7, items: 9, format: 2 };
   assertEquals([{ ...begun, backup: 0 }, reads.count], [told, 1]);
   const { backup } = begun;
   const early = await failureOf(chunk(backup, 1));

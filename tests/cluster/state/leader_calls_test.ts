@@ -108,19 +108,6 @@ Deno.test("a call that meets a former leader goes to the next one", async () => 
   }
 });
 
-Deno.test("a master too old for the service is named at once, without retries", async () => {
-  const played = new Played({ a: "UNKNOWN_SERVICE" });
-  await played.lead("a");
-  const ended = played.call(5_000, undefined, true);
-  await turn();
-  assertEquals([ended, played.asked, played.waiting], [["NOT_READY"], [["a", 5_000]], 0]);
-  assertEquals(
-    played.message,
-    'The master, node a, does not support "service": it runs an older version; upgrade it, or ' +
-      "remove it",
-  );
-});
-
 Deno.test("a call that a stopping master may have run is resent only if repeatable", async () => {
   const ending = new ClusterError("SHUTTING_DOWN", "It leaves", OUTCOME_UNKNOWN);
   for (const isRepeatable of [false, true]) {

@@ -4,8 +4,6 @@ import {
   type ClusterError,
   type DiskSpace,
   IMAGE_USERS_FORMAT,
-  isFormat2Chunk,
-  isFormat2Table,
   isInteger,
   isJsonObject,
   type Json,
@@ -20,7 +18,6 @@ import { Checkpoints } from "./checkpoints.ts";
 import { diskReason } from "./disk_reason.ts";
 import { DATABASE_FILE, folderDamage, folderFailure, inUse } from "./folder_files.ts";
 import { FolderRecord } from "./folder_record.ts";
-import { BASE_FORMAT } from "./format.ts";
 import { GroupCommit } from "./group_commit.ts";
 import { IN_USE, inspectFolder } from "./inspect_folder.ts";
 import { openDatabase } from "./open_database.ts";
@@ -118,8 +115,9 @@ export class SqliteStore implements Store {
       this.#emptyLog();
       this.followsCrash = this.#attempt(() => this.#get(IN_USE)) === true;
       this.#commits.write(() => {
-        this.#isLatestFormat = isInteger(this.#get("format"), LATEST_FORMAT);
-        if (!this.#isLatestFormat) this.#put("format", BASE_FORMAT);
+        const format = this.#get("format");
+        this.#isLatestFormat = isInteger(format, LATEST_FORMAT);
+        if (format === undefined) this.#raiseFormat();
         this.#put(IN_USE, true);
         this.#deleteObsolete(Infinity);
       });
@@ -228,8 +226,8 @@ export class SqliteStore implements Store {
         this.#deleteObsolete();
         this.#sql.run("DELETE FROM chunks WHERE snapshot = ?", index);
       }
+      this.#raiseFormat();
       for (const [at, chunk] of chunks.entries()) {
-        if (isJsonObject(chunk) && isFormat2Chunk(chunk["type"])) this.#raiseFormat();
         const part = first + at;
         const text = JSON.stringify(chunk);
         const checksum = checksumOf(`chunk ${index} ${part}`, text);
@@ -313,7 +311,7 @@ export class SqliteStore implements Store {
     this.#deleteObsolete();
   }
 
-  /** Called in the transaction that first stores something that format 1 cannot hold. */
+  /** Merely opening a directory of format 1 keeps that format. The first write raises it. */
   #raiseFormat(): void {
     if (!this.#isLatestFormat) this.#put("format", LATEST_FORMAT);
     this.#isLatestFormat = true;
@@ -339,9 +337,7 @@ export class SqliteStore implements Store {
     const first = entries[0]?.index;
     const last = entries.at(-1)?.index;
     if (first === undefined || last === undefined) return;
-    if (entries.some((entry) => "table" in entry && isFormat2Table(entry.table))) {
-      this.#raiseFormat();
-    }
+    this.#raiseFormat();
     const text = JSON.stringify(entries);
     const checksum = checksumOf(`log ${first} ${last}`, text);
     this.#sql.run("INSERT INTO log VALUES (?, ?, ?, ?)", first, last, text, checksum);

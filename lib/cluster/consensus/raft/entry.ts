@@ -14,7 +14,7 @@ export interface Config {
   learners: NodeId[];
   /**
    * Nodes without a data directory, which never return under the same id. All others are durable.
-   * Older versions omit the field, which means that all are durable.
+   * Without the field, all are durable.
    */
   memory?: NodeId[];
   /**

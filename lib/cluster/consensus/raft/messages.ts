@@ -79,7 +79,7 @@ export interface Appended {
   /**
    * Marks a *receipt*: the follower has the log up to this index in memory and takes more, or with
    * 0 takes no more, while its acknowledgement waits for the disk. A receipt is not `ok` and has
-   * `index` 0, so that leaders before 0.6.0 count it as an answered heartbeat and nothing else.
+   * `index` 0, so that it never counts towards a commit.
    */
   received?: Index;
 }

@@ -61,8 +61,8 @@ export class MemberTable {
     if (this.#context.phase === "out") return;
     if (claim.forced === true && this.#context.isRemoved?.(claim.id) === false) {
       const state = claim.id === roster.selfId ? "alive" : roster.get(claim.id)?.record.state;
-      // A master of version 0.7.0 forgets a removal once the node's certificates are invalid, so
-      // for an absent member this claim is harmless.
+      // The cluster may have forgotten an old removal that the sender still has in its stored list
+      // of members. For an absent member, the claim is harmless.
       if (state === undefined || !isLive(state)) return;
       const reason = `${claim.id} was removed, which the cluster does not know`;
       return this.#context.reject(from, reason);

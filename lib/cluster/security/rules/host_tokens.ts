@@ -5,6 +5,7 @@
  * @module
  */
 import { isId, type Millis, type NodeId } from "../../../base/core/mod.ts";
+import { hostOfFirstTokens } from "../../../base/migrations/security/mod.ts";
 import type { IssueRecord, TokenRecord } from "./table_records.ts";
 import { kindOf } from "./token.ts";
 
@@ -62,7 +63,7 @@ export function isOrphaned(table: TokenHolders, token: TokenRecord): boolean {
  *
  * @param exposed the tokens on removed hosts.
  * @param caller the ID of the token that the operator is using; `null` if the request is a
- *   member's own; `undefined` if unknown, because a member on version 0.5.0 forwarded the request.
+ *   member's own; `undefined` if the request does not say.
  */
 export function planRevocations(
   table: TokenHolders,
@@ -92,10 +93,7 @@ export function planRevocations(
 /** The member on whose host Muster wrote a token, if that is known. */
 function hostOf({ issued }: TokenHolders, { node, note }: TokenRecord): NodeId | undefined {
   if (node !== undefined) return node;
-  if (note !== FIRST_TOKEN_NOTE) return machineInNote(note);
-  // Up to version 0.5.0, a cluster's first tokens had no `node`. They are on its first node, which
-  // is the only member that was admitted without a token, unless it has since rejoined.
-  return [...issued.values()].find(({ token }) => token === undefined)?.node;
+  return note === FIRST_TOKEN_NOTE ? hostOfFirstTokens(issued.values()) : machineInNote(note);
 }
 
 function isPermanentAdmin({ id, roles, expiresAt }: TokenRecord): boolean {

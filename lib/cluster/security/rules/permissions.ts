@@ -1,8 +1,15 @@
 import { type Action, isNonEmptyString, type Need, type Rights } from "../../../base/core/mod.ts";
 import { ROLE_NAME_CHARACTERS, ROLE_RULES, RULE_CHARACTERS } from "./limits.ts";
 
-/** The actions that version 0.1.0 accepts as it applies a role. This list never changes. */
-const FIRST_ACTIONS: ReadonlySet<string> = new Set<Action>([
+/** The actions on queues, topics and transactions. */
+const MESSAGING_ACTIONS: readonly Action[] = [
+  "enqueue",
+  "consume",
+  "publish",
+  "subscribe",
+  "transact",
+];
+const ACTIONS: readonly Action[] = [
   "see",
   "read",
   "write",
@@ -11,10 +18,9 @@ const FIRST_ACTIONS: ReadonlySet<string> = new Set<Action>([
   "offer",
   "operate",
   "admin",
-]);
-/** Later actions of clients. On a version without one, its rules allow nothing. */
-const LATER_ACTIONS: readonly Action[] = ["enqueue", "consume", "publish", "subscribe", "transact"];
-const ACTIONS: ReadonlySet<string> = new Set([...FIRST_ACTIONS, ...LATER_ACTIONS, "deploy"]);
+  ...MESSAGING_ACTIONS,
+  "deploy",
+];
 
 /** The actions that apply to the whole cluster. All others apply to names. */
 const UNNAMED_ACTIONS: ReadonlySet<string> = new Set<Action>([
@@ -24,8 +30,8 @@ const UNNAMED_ACTIONS: ReadonlySet<string> = new Set<Action>([
   "admin",
 ]);
 
-/** Which actions a rule may have: this version's, those of 0.1.0, or any. */
-export type ActionScope = "known" | "first" | "any";
+/** The actions that a rule may have. One that this version does not know allows nothing. */
+export type ActionScope = readonly string[] | "any";
 
 /** The built-in roles. A rule is `ACTION`, `ACTION:NAME` or `ACTION:PREFIX*`. */
 export const BUILT_IN_ROLES: Readonly<Record<string, readonly string[]>> = {
@@ -38,7 +44,7 @@ export const BUILT_IN_ROLES: Readonly<Record<string, readonly string[]>> = {
     "lock:*",
     "call:*",
     "offer:*",
-    ...LATER_ACTIONS.map((action) => `${action}:*`),
+    ...MESSAGING_ACTIONS.map((action) => `${action}:*`),
   ],
   "read-only": ["see", "read:*"],
 };
@@ -49,8 +55,7 @@ export function isRoleName(name: unknown): name is string {
 }
 
 /** Why a role's rules are invalid; `undefined` if they are valid. */
-export function ruleFault(rules: unknown, scope: ActionScope = "known"): string | undefined {
-  const actions = scope === "first" ? FIRST_ACTIONS : ACTIONS;
+export function ruleFault(rules: unknown, scope: ActionScope = ACTIONS): string | undefined {
   if (!Array.isArray(rules) || rules.length > ROLE_RULES) {
     return `a role must have an array of at most ${ROLE_RULES} rules`;
   }
@@ -59,8 +64,8 @@ export function ruleFault(rules: unknown, scope: ActionScope = "known"): string 
       return `a rule must be a string of at most ${RULE_CHARACTERS} characters`;
     }
     const [action = "", pattern] = partsOf(rule);
-    if (scope !== "any" && !actions.has(action)) {
-      return `"${rule}" must start with one of ${[...actions].join(", ")}`;
+    if (scope !== "any" && !scope.includes(action)) {
+      return `"${rule}" must start with one of ${scope.join(", ")}`;
     }
     if (pattern?.slice(0, -1).includes("*") === true) {
       return `"${rule}" can have * only at the end`;
@@ -75,8 +80,8 @@ export function isPrivileged(rule: string): boolean {
 }
 
 /**
- * Refuses a rule such as `admin:shop/*`, which allows more than it says. Replicas accept such
- * rules, as released versions do, so this is checked only before a command is proposed.
+ * Refuses a rule such as `admin:shop/*`, which allows more than it says. Stored logs have such
+ * rules, which replicas must accept, so this is checked only before a command is proposed.
  */
 export function scopeFault(rules: readonly string[]): string | undefined {
   for (const rule of rules) {
@@ -97,7 +102,7 @@ export function lacksName(rule: string): boolean {
 export type RoleRecord = readonly [name: string, rules: readonly string[]];
 
 /** Why a custom role is invalid; `undefined` if it is valid. */
-export function roleFault(role: unknown, scope: ActionScope = "known"): string | undefined {
+export function roleFault(role: unknown, scope: ActionScope = ACTIONS): string | undefined {
   const [name, rules] = Array.isArray(role) ? role : [];
   if (!isRoleName(name)) return "a role name must consist of letters, digits and dashes";
   return Object.hasOwn(BUILT_IN_ROLES, name)

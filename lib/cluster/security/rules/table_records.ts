@@ -73,7 +73,7 @@ export interface TokenRecord {
   readonly note: string;
   /** Its creation time, in Unix milliseconds. */
   readonly createdAt: Millis;
-  /** The member that wrote it to a file on its host. Older versions store and ignore this. */
+  /** The member that wrote it to a file on its host. */
   readonly node?: NodeId;
 }
 

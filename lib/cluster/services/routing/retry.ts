@@ -49,7 +49,7 @@ export function judgeFailure(failure: FailedTry): Verdict {
   if (code === "WORKER_LOST") return "unknown";
   // In a response, it comes from the handler's nested call. Only our own broken connection counts.
   if (code === "UNREACHABLE") return isAnswered ? "final" : "unknown";
-  // Older members do not report whether a rejected call started.
+  // The handler had started, and was then abandoned or threw this error itself.
   return Object.hasOwn(REFUSALS, code) ? "unknown" : "final";
 }
 

@@ -1,14 +1,8 @@
-import {
-  type Clock,
-  ClusterError,
-  isInDoubt,
-  type Millis,
-  type NodeId,
-} from "../../../base/core/mod.ts";
+import { ClusterError, isInDoubt, type Millis, type NodeId } from "../../../base/core/mod.ts";
 import { type Command, jsonBytes, type Outcome } from "../store/mod.ts";
 import type { AnswerTo, ApplyAllRequest, ApplyRequest } from "./engine.ts";
 import { sendInDoubt } from "./doubt.ts";
-import { BYTES_TOGETHER, COMMANDS_TOGETHER, SINGLY_MS } from "./limits.ts";
+import { BYTES_TOGETHER, COMMANDS_TOGETHER } from "./limits.ts";
 
 /** Sends a request to a node once. Rejects if there is no reply. */
 export type SendCommands = <Request extends ApplyRequest | ApplyAllRequest>(
@@ -33,13 +27,10 @@ interface Batch {
  * together and trigger the next commands together, so batches grow with the load.
  */
 export class CommandBatches {
-  readonly #clock: Pick<Clock, "now">;
   readonly #send: SendCommands;
   #open: Batch | undefined;
-  #singlyUntil: Millis = -Infinity;
 
-  constructor(clock: Pick<Clock, "now">, send: SendCommands) {
-    this.#clock = clock;
+  constructor(send: SendCommands) {
     this.#send = send;
   }
 
@@ -64,8 +55,7 @@ export class CommandBatches {
     const batch = this.#open;
     this.#open = undefined;
     if (batch === undefined) return;
-    const isTogether = batch.commands.length > 1 && this.#clock.now() >= this.#singlyUntil;
-    if (isTogether) void this.#sendTogether(batch);
+    if (batch.commands.length > 1) void this.#sendTogether(batch);
     else this.#sendSingly(batch);
   }
 
@@ -84,9 +74,8 @@ export class CommandBatches {
       for (const [at, outcome] of outcomes.entries()) waiting[at]?.resolve(outcome);
     } catch (error) {
       if (!isRefused(error)) return waiting.forEach(({ reject }) => reject(error));
-      // Either one command is invalid or an older member does not know "apply-all". Resending is
-      // safe: sequence numbers deduplicate the commands that were already applied.
-      this.#singlyUntil = this.#clock.now() + SINGLY_MS;
+      // One invalid command must not fail the others. Resending is safe: sequence numbers
+      // deduplicate the commands that were already applied.
       for (const [at, command] of commands.entries()) {
         const sent = sendInDoubt((doubt) => {
           doubt.isUnknown = isInDoubt(error);

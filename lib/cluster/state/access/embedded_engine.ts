@@ -139,7 +139,7 @@ export class EmbeddedEngine implements StateEngine {
     this.clock = clock;
     this.#route = route;
     this.#isRepeatable = isRepeatable;
-    this.#batches = new CommandBatches(clock, (node, request, timeoutMs) => {
+    this.#batches = new CommandBatches((node, request, timeoutMs) => {
       return this.#send(node, request, timeoutMs, {});
     });
     this.#numbered = new NumberedCommands({

@@ -16,11 +16,6 @@ export const SESSION_COMMANDS = 512;
 export const COMMANDS_TOGETHER = 128;
 /** Bytes of values per batch, unless the first alone is larger: the request fits a frame. */
 export const BYTES_TOGETHER = 524_288;
-/**
- * Milliseconds without batching after a batch is refused. Older members refuse batches, and a
- * rolling upgrade replaces them within minutes.
- */
-export const SINGLY_MS = 60_000;
 /** Idle milliseconds until a node's session expires: longer than any election or restart. */
 export const SESSION_TTL_MS = 60_000;
 /** Milliseconds between retries of a failed keep-alive or lock request: many fit a lease. */

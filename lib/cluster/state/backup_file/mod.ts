@@ -13,15 +13,6 @@ import {
   tryParseObject,
 } from "../../../base/core/mod.ts";
 
-/** The backup format, unless the serving node reports a higher one. */
-const FORMAT = 1;
-
-/**
- * Marks a secured backup. Release 9ed6436e would restore one as an open cluster, but it refuses
- * this empty section, which it does not know. A higher format would shut out be12f763 too.
- */
-const SECURED_MARK: Json = { type: "policies", items: [] };
-
 /**
  * Writes a backup as JSON lines: `{type: "muster-backup", format, …}`, `{part, checksum, chunk}`
  * for each chunk, then `{type: "end", parts, checksum}`. A checksum is the CRC-32 of the chunk's
@@ -30,20 +21,17 @@ const SECURED_MARK: Json = { type: "policies", items: [] };
 export class BackupWriter {
   #parts = 0;
   #checksum = 0;
-  #isSecured = false;
 
   /** The first line. */
   header(about: JsonObject): string {
-    this.#isSecured = about["secured"] === true;
-    return line({ type: "muster-backup", format: FORMAT, ...about });
+    return line({ type: "muster-backup", format: LATEST_FORMAT, ...about });
   }
 
-  /** The lines for the next chunk. */
+  /** The line for the next chunk. */
   chunk(chunk: Json): string {
     const text = JSON.stringify(chunk);
     this.#checksum = crc32(text, this.#checksum);
-    const own = `{"part":${this.#parts++},"checksum":${crc32(text)},"chunk":${text}}\n`;
-    return this.#isSecured && this.#parts === 1 ? own + this.chunk(SECURED_MARK) : own;
+    return `{"part":${this.#parts++},"checksum":${crc32(text)},"chunk":${text}}\n`;
   }
 
   /** The last line. */
@@ -67,7 +55,7 @@ export class BackupReader {
     if (this.#hasEnded) throw malformed("it continues after its end");
     if (this.#about === undefined) {
       if (type !== "muster-backup") throw malformed("it has no backup header");
-      if (!isInteger(format, FORMAT, LATEST_FORMAT)) {
+      if (!isInteger(format, 1, LATEST_FORMAT)) {
         throw malformed(`its format is ${format}, and this version reads ${LATEST_FORMAT}`);
       }
       this.#about = fields;

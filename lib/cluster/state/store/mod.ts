@@ -193,7 +193,7 @@ export type { RememberedOutcome, Session, SessionTable } from "./session_table.t
 export { type CommandExecutor, leaseNotFound, type Tables } from "./command_executor.ts";
 export { holds } from "./transaction.ts";
 export { EPOCH_TABLE, epochOf } from "./epoch_table.ts";
-export { featureGate, INTERRUPTED_ROTATION_GATE, ROLE_ACTIONS_GATE } from "./feature_gate.ts";
+export { featureGate } from "./feature_gate.ts";
 export { type KeyChanges, stageKeys } from "./staged_keys.ts";
 export { jsonBytes, jsonEquals } from "./json_value.ts";
 export {

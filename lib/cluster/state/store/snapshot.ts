@@ -18,8 +18,6 @@ const FORMAT = 1;
 export interface Snapshot extends Iterable<SnapshotChunk> {
   /** The number of items in all chunks. */
   readonly count: number;
-  /** The types of its sections. */
-  readonly types: readonly string[];
 }
 
 /**
@@ -52,7 +50,6 @@ export function capture(
   const count = sections.reduce((sum, section) => sum + section.count, 0);
   return Object.assign(chunks(header, sections), {
     count,
-    types: sections.map(({ type }) => type),
   });
 }
 

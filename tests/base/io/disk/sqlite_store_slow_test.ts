@@ -486,19 +486,19 @@ Deno.test("any run of appends and truncations is there again after any reopening
   );
 });
 
-Deno.test("the format becomes 2 with the first thing that be12f763 does not know, for good", async () => {
+Deno.test("a directory of format 1 gets format 2 with its first write", async () => {
   const vote = { term: 1, votedFor: null };
-  const append = (table: string) => (store: SqliteStore) =>
-    store.persist({ vote, entries: entries(1, 1).map((entry) => ({ ...entry, table })) });
   const cases: [(store: SqliteStore) => void, string][] = [
-    [append("security"), "null"],
-    [(store) => store.saveChunks(1, 0, [{ type: "policies", items: [] }]), "null"],
-    [append("queues"), "2"],
-    [(store) => store.saveChunks(1, 0, [{ type: "queues", items: [] }]), "2"],
+    [() => {}, "null"],
+    [(store) => store.persist({ vote, entries: entries(1, 1) }), "2"],
+    [(store) => store.saveChunks(1, 0, [{ type: "policies", items: [] }]), "2"],
     [(store) => store.blobs.put([[1, "body"]]), "2"],
   ];
   for (const [change, format] of cases) {
     await inFolder((folder) => {
+      using(folder, () => {});
+      const sum = crc32("null", crc32("meta format"));
+      tamper(folder, `UPDATE meta SET value = 'null', checksum = ${sum} WHERE name = 'format'`);
       using(folder, change);
       using(folder, () => {});
       const database = new DatabaseSync(`${folder}/muster.db`);

@@ -39,8 +39,8 @@ const VERDICTS: readonly [what: string, failure: FailedTry, verdict: Verdict][] 
   ["the request is wrong", refused("a", "BAD_REQUEST"), "final"],
   ["the link broke", broken("a"), "unknown"],
   ["its program was lost", answered("a", "WORKER_LOST"), "unknown"],
-  ["an older member leaves", answered("a", "SHUTTING_DOWN"), "unknown"],
-  ["an older member has too much to do", answered("a", "OVERLOADED"), "unknown"],
+  ["a member leaves while the handler runs", answered("a", "SHUTTING_DOWN"), "unknown"],
+  ["the handler has too much to do", answered("a", "OVERLOADED"), "unknown"],
   ["the handler threw", answered("a", "HANDLER_FAILED"), "final"],
   ["the handler could reach nobody", answered("a", "UNREACHABLE"), "final"],
   ["the handler's own call was tried again and again", {

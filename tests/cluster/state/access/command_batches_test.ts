@@ -6,12 +6,10 @@ import {
 import { ClusterError, type ErrorCode, OUTCOME_UNKNOWN } from "../../../../lib/base/core/mod.ts";
 import type { Command, Outcome } from "../../../../lib/cluster/state/access/mod.ts";
 import { COMMANDS_TOGETHER } from "../../../../lib/cluster/state/access/limits.ts";
-import { ManualClock } from "../../../support/manual_clock.ts";
 
 /** Says what was asked: the keys of each request, and how much time it had. */
 class Leader {
-  readonly clock = new ManualClock();
-  readonly batches = new CommandBatches(this.clock, this.#answer.bind(this) as SendCommands);
+  readonly batches = new CommandBatches(this.#answer.bind(this) as SendCommands);
   readonly asked: string[] = [];
   /** Refuses whatever comes in one request. */
   refusal: ClusterError | undefined;
@@ -78,13 +76,11 @@ Deno.test("more commands than one request takes go in several", async () => {
   assertEquals(leader.asked.map((each) => each.includes("[")), [true, true, false]);
 });
 
-Deno.test("a refused batch is resent singly, and batching pauses for a minute", async () => {
+Deno.test("a refused batch is resent singly, and the next batch is sent whole", async () => {
   const leader = new Leader();
-  leader.refusal = new ClusterError("BAD_REQUEST", 'has no op "apply-all"');
+  leader.refusal = new ClusterError("BAD_REQUEST", "one of them is invalid");
   assertEquals(await leader.put("a", "b"), ["97", "98"]);
-  assertEquals(await leader.put("c", "d"), ["99", "100"]);
-  assertEquals(leader.asked.splice(0), ["n [a,b] 50", "n a 50", "n b 50", "n c 50", "n d 50"]);
-  leader.clock.time = 60_000;
+  assertEquals(leader.asked.splice(0), ["n [a,b] 50", "n a 50", "n b 50"]);
   leader.refusal = undefined;
   await leader.put("e", "f");
   assertEquals(leader.asked, ["n [e,f] 50"]);

@@ -1,7 +1,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { randomBelow, SeededRandom } from "../../../../lib/base/core/mod.ts";
 import { State, Watches } from "../../../../lib/cluster/state/store/mod.ts";
-import { HAS_RELEASES, mainOf } from "../../../support/release.ts";
+import { HAS_RELEASES, LAST_RELEASE, mainOf } from "../../../support/release.ts";
 
 const PREFIXES = ["", "a", "a/", "a/1", "a/27", "b/", "c"];
 
@@ -11,11 +11,11 @@ function assertSameJson(actual: unknown, expected: unknown, what: string) {
 }
 
 Deno.test({
-  name: "bulk deletes and deferred sweeps leave the same state as be12f763 has",
+  name: "bulk deletes and deferred sweeps leave the same state as the last release has",
   ignore: !HAS_RELEASES,
   async fn() {
     const released = await import(
-      (await mainOf("be12f763")).replace(/main\.ts$/, "lib/state/store/mod.ts")
+      (await mainOf(LAST_RELEASE)).replace(/main\.ts$/, "lib/cluster/state/store/mod.ts")
     );
     const random = new SeededRandom(Number(Deno.args[0] ?? 1));
     const below = (limit: number) => randomBelow(random, limit);
