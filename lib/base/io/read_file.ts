@@ -1,4 +1,4 @@
-import { ClusterError, decodeFile, diskMessageOf, UNCLEAR_ENCODING } from "../core/mod.ts";
+import { ClusterError, decodeFile, diskMessageOf, messageOf } from "../core/mod.ts";
 
 const STANDARD_STREAMS = ["stdin", "stdout", "stderr"] as const;
 
@@ -13,35 +13,22 @@ export function standardStreamAt(path: string): typeof STANDARD_STREAMS[number] 
 }
 
 /**
- * Reads a text file in UTF-8 or UTF-16.
+ * Reads a text file in UTF-8, or in UTF-16 with a byte order mark.
  *
- * @param warn makes a line of unclear encoding a warning instead of an error.
  * @throws {ClusterError} `NOT_PERMITTED` with the missing permission or the failure; `BAD_REQUEST`
  * for another encoding.
  */
-export async function readFile(path: string, warn?: (message: string) => void): Promise<string> {
+export async function readFile(path: string): Promise<string> {
   checkFilePermission("read", path);
   const bytes = await useFile(path, () =>
     Deno.readFile(path).catch((error) => {
       if (standardStreamAt(path) !== "stdin") throw error;
       return new Response(Deno.stdin.readable).bytes();
     }));
-  return decodeFile(bytes, {
-    decode: (lines) => decodeUtf8(path, lines),
-    onGuess(line) {
-      const message = `${path}, line ${line}: ${UNCLEAR_ENCODING}`;
-      if (warn === undefined) throw new ClusterError("BAD_REQUEST", message);
-      warn(message);
-    },
-  });
-}
-
-function decodeUtf8(path: string, bytes: Uint8Array): string {
   try {
-    // Keep a byte order mark.
-    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
-  } catch (error) {
-    throw new ClusterError("BAD_REQUEST", `${path} is not valid UTF-8`, { cause: error });
+    return decodeFile(bytes);
+  } catch (cause) {
+    throw new ClusterError("BAD_REQUEST", `${path}, ${messageOf(cause)}`, { cause });
   }
 }
 

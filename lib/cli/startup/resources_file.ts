@@ -26,8 +26,7 @@ export async function resourcesIn(
   }
 }
 
-function parseResources(written: string): unknown {
-  const text = written.replace(/^\uFEFF/, "");
+function parseResources(text: string): unknown {
   let urls: unknown;
   try {
     urls = JSON.parse(text);

@@ -1,8 +1,7 @@
-import { decodeFile } from "./file_text.ts";
+import { decodeFile, NOT_TEXT } from "./file_text.ts";
 import { ENV_FILE_BYTES } from "../limits.ts";
 import { adviceFor, type Mistake } from "./mistakes.ts";
 
-const NOT_TEXT = "not valid text; save the file as UTF-8";
 /** Blank space and comment lines. */
 const SKIPPED = /\s+|#[^\n]*/y;
 const ASSIGNMENT = /(?:export[ \t]+)?([A-Za-z_][\w.-]*)[ \t]*=/y;
@@ -36,15 +35,16 @@ const OTHER_FORMATS: readonly Mistake[] = [
  *
  * `parseEnv` of `node:util` is not used: it silently skips bad lines and cuts `a#b` to `a`.
  *
- * @param content the file in UTF-8 or UTF-16, or in both, as PowerShell leaves it.
+ * @param content the file's bytes, or its text.
  * @throws {SyntaxError} starting with `line N:` if a line is at fault. It never quotes the file.
  */
 export function parseEnvFile(content: Uint8Array | string): Record<string, string> {
   if (content.length > ENV_FILE_BYTES) throw tooLarge();
-  const decoded = typeof content === "string" ? content : decode(content);
+  const decoded = typeof content === "string" ? content : decodeFile(content);
   const text = decoded.replace(/\r\n?/g, "\n");
   const fault = (at: number, why: string) =>
     new SyntaxError(`line ${text.slice(0, at).split("\n").length}: ${why}`);
+  // U+FFFD is what an editor leaves of a password that it read in the wrong encoding.
   const unreadable = text.search(/[\0\ufffd]/);
   if (unreadable !== -1) throw fault(unreadable, NOT_TEXT);
 
@@ -98,15 +98,6 @@ export function parseEnvFile(content: Uint8Array | string): Record<string, strin
     at = close + 1 + after.length;
   }
   return Object.fromEntries(variables);
-}
-
-function decode(bytes: Uint8Array): string {
-  return decodeFile(bytes, {
-    decode: (lines) => new TextDecoder().decode(lines),
-    onGuess(line) {
-      throw new SyntaxError(`line ${line}: ${NOT_TEXT}`);
-    },
-  });
 }
 
 function matchAt(pattern: RegExp, text: string, at: number): RegExpExecArray | null {

@@ -1,5 +1,5 @@
 import { readFile as readWithNode } from "node:fs/promises";
-import { ClusterError, decodeFile, diskMessageOf, UNCLEAR_ENCODING } from "../../core/mod.ts";
+import { ClusterError, decodeFile, diskMessageOf } from "../../core/mod.ts";
 
 /**
  * Reads a text file on Node.js.
@@ -8,12 +8,7 @@ import { ClusterError, decodeFile, diskMessageOf, UNCLEAR_ENCODING } from "../..
  */
 export async function readFile(path: string): Promise<string> {
   try {
-    return decodeFile(await readWithNode(path), {
-      decode: (lines) => new TextDecoder().decode(lines),
-      onGuess(line) {
-        throw new Error(`line ${line}: ${UNCLEAR_ENCODING}`);
-      },
-    });
+    return decodeFile(await readWithNode(path));
   } catch (cause) {
     const reason = `Cannot use the file ${path}: ${diskMessageOf(cause)}`;
     throw new ClusterError("NOT_PERMITTED", reason, { cause });

@@ -96,10 +96,7 @@ export class LocalFiles {
     const files = this.#files;
     const directory = this.directory;
     const ignoreFile = `${directory}/.musterignore`;
-    const notes: string[] = [];
-    const ignored = files.info(ignoreFile) === undefined
-      ? ""
-      : await context.readFile(ignoreFile, (note) => notes.push(note));
+    const ignored = files.info(ignoreFile) === undefined ? "" : await context.readFile(ignoreFile);
     using line = context.progress("reading");
     const progress = (bytes: number, totalBytes: number) =>
       line.tell(bytes, totalBytes, formatBytes(bytes));
@@ -107,8 +104,7 @@ export class LocalFiles {
     const { clock } = context.ports();
     const cache = await this.#readCache();
     const options = { files, clock, directory, application, ignored, cache, progress, signal };
-    const packed = await pack(options);
-    return { ...packed, notes: [...notes, ...packed.notes] };
+    return await pack(options);
   }
 
   /** Saves hashes for the next deploy. Without them it is only slower, so errors are ignored. */

@@ -84,7 +84,7 @@ async function readProject(
 ): Promise<ImageProject> {
   const name = imageSourceName(source);
   const ignoreFile = `${directory}/.musterignore`;
-  const ignored = files.info(ignoreFile) ? await context.readFile(ignoreFile, () => {}) : "";
+  const ignored = files.info(ignoreFile) ? await context.readFile(ignoreFile) : "";
   const dockerfile = source.dockerfile && await Deno.readTextFile(resolve(directory, name));
   const buildContext = resolve(directory, source.context ?? ".");
   const dockerignore = await Deno.readTextFile(`${buildContext}/.dockerignore`).catch(() => "");

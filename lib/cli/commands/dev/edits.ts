@@ -28,7 +28,7 @@ export interface EditsHost {
   readonly clock: Clock;
   /** An absolute path. */
   readonly directory: string;
-  readFile(path: string, warn: (message: string) => void): Promise<string>;
+  readFile(path: string): Promise<string>;
   /** A burst of changes has ended: `take` says whether any counts. */
   settled(): void;
   warn(message: string): void;
@@ -155,12 +155,12 @@ export class Edits {
     const { directory, readFile, warn } = this.#host;
     const lines = [...NOT_SOURCE, ...this.#outputs.map((path) => `/${path}`)];
     for (const name of IGNORE_FILES) {
-      const text = await readFile(`${directory}/${name}`, warn).catch((error) => {
+      const text = await readFile(`${directory}/${name}`).catch((error) => {
         const { code, message } = ClusterError.from(error);
         if (code === "BAD_REQUEST") warn(`${message}, so its rules do not apply`);
         return "";
       });
-      lines.push(...text.replace(/^\ufeff/, "").split(/\r\n?|\n/));
+      lines.push(...text.split(/\r\n?|\n/));
     }
     const matches = await pathMatcher(lines);
     const kept = new Set([...this.#trusted, ...IGNORE_FILES]);

@@ -1,6 +1,7 @@
 /** Decides which Compose files the user means, by Docker's rules. */
 import { readFileSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
+import { decodeFile, messageOf } from "../../../base/core/mod.ts";
 import { UsageError } from "../../exit_code.ts";
 import { sanitize } from "../../terminal/mod.ts";
 import type { ProjectOptions } from "./project.ts";
@@ -29,8 +30,16 @@ export function composeFileIn(directory: string): string | undefined {
 /** Finds and reads a project's files. A `UsageError` names one that is missing. */
 export function findFiles(options: ProjectOptions): ProjectFiles {
   const files = chooseFiles(options);
-  const texts = files.composeFiles.map((file) => readFileSync(file, "utf8"));
-  return { ...files, text: texts.join("\n") };
+  return { ...files, text: files.composeFiles.map(readText).join("\n") };
+}
+
+function readText(path: string): string {
+  const bytes = readFileSync(path);
+  try {
+    return decodeFile(bytes);
+  } catch (error) {
+    throw new UsageError(sanitize(`${path}, ${messageOf(error)}`));
+  }
 }
 
 /**

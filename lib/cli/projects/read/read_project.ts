@@ -135,7 +135,7 @@ async function checkOptionsAreMerged(
   flags: readonly string[],
   files: ProjectFiles,
 ): Promise<void> {
-  const sections = files.text.match(/^\ufeff?["']?x-muster["']? *:/gm) ?? [];
+  const sections = files.text.match(/^["']?x-muster["']? *:/gm) ?? [];
   if (sections.length < 2) return;
   const args = [...flags, ...inputAsOverride(files), ...AS_JSON, "--no-consistency"];
   const { isSuccess, stdout } = await parser(args, '{"x-muster": {"?": {}}}');

@@ -7,10 +7,13 @@ Deno.test("a file that is not UTF-8 is refused", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/programs.json`;
     Deno.writeFileSync(path, Uint8Array.of(0xef, 0xbb, 0xbf, 0x22, 0xc3, 0xa9, 0x22));
-    assertEquals(await readFile(path), '\ufeff"é"');
+    assertEquals(await readFile(path), '"é"');
     Deno.writeFileSync(path, Uint8Array.of(0x22, 0xe9, 0x22));
     const { code, message } = await assertRejects(() => readFile(path), ClusterError);
-    assertEquals([code, message], ["BAD_REQUEST", `${path} is not valid UTF-8`]);
+    assertEquals([code, message], [
+      "BAD_REQUEST",
+      `${path}, line 1: not valid text; save the file as UTF-8`,
+    ]);
   });
 });
 

@@ -192,8 +192,6 @@ Deno.test("encodings, line endings and tabs do not change a conversion", () => {
       `\ufeff${text.replaceAll("\n", "\r\n")}\x1a`,
       text.replaceAll("\n", "\r").trimEnd(),
       text.replaceAll("  ", "\t"),
-      Buffer.from(text, "latin1"),
-      utf16(text),
       utf16(`\ufeff${text}`),
       utf16(`\ufeff${text}`).swap16(),
     ];
@@ -215,7 +213,7 @@ Deno.test("a mistake or an exceeded limit is an error with its line", () => {
     ["*SERVERS\nMIN=1", "line 2: this parameter follows no entry"],
     ["*SERVERS\na MIN=s3cret", "line 2: MIN must be an integer"],
     ['*SERVERS\na CLOPT="-s echo"', 'line 2: this entry would get invalid "services"'],
-    ["*SERVERS\n\n\0", "line 3: this is not a text file"],
+    ["*SERVERS\n\n\0", "line 3: not valid text; save the file as UTF-8, or for a binary TUXCONFIG"],
     [`*SERVERS\na${many(129, (n) => ` P${n}=1`)}`, "line 2: an entry may have at most 128"],
     [`*SERVERS${"\na".repeat(1025)}`, "line 1026: a file may have at most 1024"],
     [`*SERVERS\n${" ".repeat(2 ** 20)}`, "larger than 1 MiB"],
