@@ -78,8 +78,7 @@ function spawnSandbox(
       ));
     child.on(
       "close",
-      (code, signal) =>
-        resolve(`muster sandbox exited with ${signal ?? code}; it needs muster 0.3.0 or later`),
+      (code, signal) => resolve(`muster sandbox exited with ${signal ?? code}`),
     );
   });
   const printed = new Promise<string>((resolve) => {

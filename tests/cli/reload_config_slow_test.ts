@@ -183,11 +183,11 @@ Deno.test("--all applies each member's file in turn, and stops at the first that
   assertEquals([again.code, again.out.match(/already matches/g)?.length], [0, 3]);
 });
 
-Deno.test("--all goes on past a member that refuses or has no file, and exits with 1", async () => {
+Deno.test("--all goes on past a member that has no file, and stops at one that refuses", async () => {
   const replies = {
-    [idOf(0)]: refusal("FORBIDDEN", "not you"),
-    [idOf(1)]: { ...refusal("BAD_REQUEST", "no file"), details: { noFile: true } },
-    [idOf(2)]: { body: { replaced: ["web"] } },
+    [idOf(0)]: { ...refusal("BAD_REQUEST", "no file"), details: { noFile: true } },
+    [idOf(1)]: { body: { replaced: ["web"] } },
+    [idOf(2)]: refusal("FORBIDDEN", "not you"),
   };
   const { code, out } = await runWith(
     ["reload", "--config", "--all"],
@@ -198,8 +198,8 @@ Deno.test("--all goes on past a member that refuses or has no file, and exits wi
     }),
   );
   assertEquals([code, out.split("\n").filter((line) => !line.startsWith(" "))], [1, [
-    "ada is not reloaded: not you",
-    "eve: web is replaced",
+    "bob: web is replaced",
+    "eve is not reloaded: not you",
   ]]);
 });
 

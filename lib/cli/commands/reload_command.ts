@@ -102,8 +102,7 @@ function isRemote(args: ParsedArguments): boolean {
 
 function resultLines({ member: { name }, error, reply = {} }: MemberResult): string[] {
   if (error === null) return reportOf(name, reply);
-  const advice =
-    "  You need the right to operate. On version 0.2.0, run muster reload --config there";
+  const advice = "  You need the right to operate";
   return [
     `${name} is not reloaded: ${error.message}`,
     ...error.code === "FORBIDDEN" ? [advice] : [],

@@ -1,4 +1,4 @@
-import { ClusterError, type Json } from "../../base/core/mod.ts";
+import type { Json } from "../../base/core/mod.ts";
 import {
   afterLostAttempt,
   isUrgent,
@@ -24,20 +24,14 @@ export function remoteQueues(client: FailoverClient): QueueEngine {
         isPaced: !isUrgent(request),
       };
       const doubt = new Doubt();
-      try {
-        const reply = await client.askMaster(
-          QUEUE_SERVICE,
-          request as unknown as Json,
-          patience,
-          waitOf(request),
-          doubt,
-        ) as never;
-        return doubt.isUnknown ? afterLostAttempt(request, reply) : reply;
-      } catch (error) {
-        if (!(error instanceof ClusterError) || error.code !== "UNKNOWN_SERVICE") throw error;
-        const message = `Queues need a newer version of Muster: ${error.message}`;
-        throw new ClusterError("NOT_READY", message, { details: error.details ?? {} });
-      }
+      const reply = await client.askMaster(
+        QUEUE_SERVICE,
+        request as unknown as Json,
+        patience,
+        waitOf(request),
+        doubt,
+      ) as never;
+      return doubt.isUnknown ? afterLostAttempt(request, reply) : reply;
     },
   };
 }

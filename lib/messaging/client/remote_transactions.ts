@@ -1,4 +1,4 @@
-import { ClusterError, type Json } from "../../base/core/mod.ts";
+import type { Json } from "../../base/core/mod.ts";
 import type { InitiatorChannel } from "../transactions/client/mod.ts";
 import { PHASE_TWO_MS, TX_SERVICE } from "../transactions/protocol/mod.ts";
 import type { FailoverClient } from "./failover_client.ts";
@@ -8,19 +8,6 @@ const TRY_MS = 2 * PHASE_TWO_MS;
 
 /** Sends transaction requests to the master through any member. */
 export function remoteTransactions(client: FailoverClient): InitiatorChannel["ask"] {
-  return async (request, timeoutMs, traceparent) => {
-    try {
-      return await client.askMaster(TX_SERVICE, request as Json, {
-        timeoutMs,
-        tryMs: TRY_MS,
-        traceparent,
-      });
-    } catch (error) {
-      if (!(error instanceof ClusterError) || error.code !== "UNKNOWN_SERVICE") throw error;
-      throw new ClusterError(
-        "NOT_READY",
-        `Transactions need a newer version of Muster: ${error.message}`,
-      );
-    }
-  };
+  return (request, timeoutMs, traceparent) =>
+    client.askMaster(TX_SERVICE, request as Json, { timeoutMs, tryMs: TRY_MS, traceparent });
 }

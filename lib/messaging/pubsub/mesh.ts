@@ -1,5 +1,4 @@
 import {
-  capabilitiesIn,
   ClusterError,
   type Millis,
   type NodeId,
@@ -119,11 +118,6 @@ export class Mesh implements MeshContext, Receiver {
     return (await Promise.all(calls)).length;
   }
 
-  isOlder(id: NodeId): boolean {
-    const { tags = {}, services } = this.#membership.record(id) ?? {};
-    return !capabilitiesIn(tags, services).includes("transactions-0.5");
-  }
-
   ship({ targets, events, whole, done }: Shipment): void {
     const receipt: Receipt = {};
     for (const { interest: [id], picked } of targets) {
@@ -167,12 +161,10 @@ export class Mesh implements MeshContext, Receiver {
     await this.calls.call(id, { service: ROOM_SERVICE, body, timeoutMs: waitMs, signal });
   }
 
-  /** An older member has no subscribers, because it refuses them. */
   #find(id: NodeId): RemoteMember | undefined {
     if (this.#members.has(id) || id === this.id) return this.#members.get(id);
     const record = this.#membership.record(id);
     if (record === undefined || !isLive(record.state) || this.node.phase === "stopped") return;
-    if (!capabilitiesIn(record.tags, record.services).includes("events")) return;
     this.#members.set(id, new RemoteMember(this, id, record.name));
     return this.#members.get(id);
   }

@@ -60,7 +60,7 @@ export interface InterestUpdate {
   readonly added: readonly Interest[];
   /** The ids of those that have ended. */
   readonly removed: readonly number[];
-  /** The ids of those in `added` whose client is silent. Members before 0.3.0 ignore it. */
+  /** The ids of those in `added` whose client is silent. */
   readonly silent?: readonly number[];
 }
 

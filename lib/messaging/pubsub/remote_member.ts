@@ -63,8 +63,6 @@ export interface MeshContext {
   readonly subscribers: Subscribers;
   /** The subscriptions in the cluster. */
   readonly routes: Routes<Receiver>;
-  /** Whether a member cannot tell if an event is in a transaction. */
-  isOlder(id: NodeId): boolean;
 }
 
 /** Another member: its subscriptions, and the events to and from it. */
@@ -103,7 +101,7 @@ export class RemoteMember implements Receiver, SyncPartner {
     this.queue = new DeliveryQueue(subscribers.budget, async (text) => {
       if (!this.isLive) throw new ClusterError("UNREACHABLE", `${name} is gone`, OUTCOME_UNKNOWN);
       const body = new EncodedJson(text) as unknown as Json;
-      return Object(await calls.call(id, { service: DELIVER_SERVICE, body, requires: "events" }));
+      return Object(await calls.call(id, { service: DELIVER_SERVICE, body }));
     });
   }
 
@@ -141,8 +139,7 @@ export class RemoteMember implements Receiver, SyncPartner {
   receive(delivery: EventDelivery): Receipt {
     const [theirs, ours] = delivery.sessions;
     if (ours !== this.session || !this.#adopt(theirs)) return { stale: true };
-    const older = () => this.#context.isOlder(this.id) ? this.#name : undefined;
-    return this.#context.subscribers.receive(delivery, this.sequences, older);
+    return this.#context.subscribers.receive(delivery, this.sequences);
   }
 
   ship({ targets, events, whole, done }: Shipment): void {

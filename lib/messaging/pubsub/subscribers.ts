@@ -1,11 +1,4 @@
-import {
-  ClusterError,
-  onAbort,
-  RateLimit,
-  Signal,
-  unsupported,
-  utf8Bytes,
-} from "../../base/core/mod.ts";
+import { ClusterError, onAbort, RateLimit, Signal, utf8Bytes } from "../../base/core/mod.ts";
 import type { NodeContext } from "../../base/part/mod.ts";
 import {
   Backlog,
@@ -17,7 +10,6 @@ import {
   expand,
   type Interest,
   INTEREST_BYTES,
-  isTransactional,
   type Loss,
   LOSS_WARNING_MS,
   type Sequences,
@@ -167,11 +159,10 @@ export class Subscribers {
     this.#node.events.emit({ event: "warning", code: "OVERLOADED", message });
   }
 
-  /** Takes events from another member. `older` names it if it omits their transactions. */
+  /** Takes events from another member. */
   receive(
     { to, events, wait, characters }: EventDelivery,
     sequences: Sequences,
-    older?: () => string | undefined,
   ): Receipt {
     const receipt: Receipt = {};
     const count = countOf(events);
@@ -188,14 +179,7 @@ export class Subscribers {
         subscriber.wake?.();
       }
       if (gap < 0) receipt.dropped = this.describe(subscriber);
-      else if (count > 0 && isTransactional(subscriber.interest) && older?.() !== undefined) {
-        // That member ends this sentence with "lost the event".
-        const { message } = unsupported("transactions-0.5", `Member ${older()}`);
-        receipt.dropped = `${message}. ${this.describe(subscriber)} is transactional, and`;
-        this.counts.transit += positions?.length ?? count;
-        subscriber.backlog.lose(positions?.length ?? count);
-        subscriber.wake?.();
-      } else if (count > 0) {
+      else if (count > 0) {
         if (positions !== undefined) {
           singles ??= expand(events).map(({ body, ...run }) => ({ ...run, bodies: [body] }));
         }

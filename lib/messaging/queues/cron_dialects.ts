@@ -60,7 +60,7 @@ function daysFault(day: string, weekday: string, hasSeconds: boolean): string | 
     `others either; write +${weekday} for both, or set two schedules for either`;
 }
 
-/** Rewrites steps such as `0/12` as `0-23/12`, which the parser of every version accepts. */
+/** Rewrites steps such as `0/12` as `0-23/12`, the only form that the parser accepts. */
 export function withExplicitRanges(cron: string): string {
   let at = cron.trim().split(/\s+/).length === 5 ? 1 : 0;
   return cron.replace(/\S+/g, (field) => {

@@ -1,4 +1,3 @@
-import { ClusterError } from "../../base/core/mod.ts";
 import { dialectFault, withExplicitRanges } from "./cron_dialects.ts";
 import type {
   QueueCaller,
@@ -26,24 +25,16 @@ export async function createQueue(
   return await engine.execute({ op: "alter", queue, options: { to } }, caller);
 }
 
-/**
- * Sets a schedule. An expression that earlier versions accepted may be set again, because programs
- * set their schedules at every start.
- */
+/** Sets a schedule, unless its cron expression is ambiguous or of another dialect. */
 export async function setSchedule(
   engine: QueueEngine,
   request: QueueRequest<"schedule-set">,
   caller: QueueCaller,
 ): Promise<ScheduleInfo> {
-  const { name, options, options: { cron } } = request;
+  const { options, options: { cron } } = request;
   if (cron === undefined) return await engine.execute(request, caller);
   const fault = dialectFault(cron);
-  if (fault !== undefined) {
-    const stored = await engine.execute({ op: "schedule-show", name }, caller).catch((error) => {
-      if (ClusterError.from(error).code !== "SCHEDULE_NOT_FOUND") throw error;
-    });
-    if (stored?.cron !== cron) throw invalidCron(cron, fault);
-  }
+  if (fault !== undefined) throw invalidCron(cron, fault);
   const portable = { ...options, cron: withExplicitRanges(cron) };
   return await engine.execute({ ...request, options: portable }, caller);
 }

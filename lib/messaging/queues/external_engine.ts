@@ -9,8 +9,6 @@ export interface ExternalContext
   readonly embedded: EmbeddedQueues | undefined;
   /** On the master: connects queues with their `to` services. */
   readonly announce: ServiceDispatch["announce"];
-  /** The name of a live member of version 0.2.0 or earlier, if there is one. */
-  readonly olderMember: () => string | undefined;
 }
 
 /** An engine that stores queues outside the cluster. */

@@ -25,14 +25,7 @@
 export { withoutHint } from "./authorization.ts";
 export { checkSchedule } from "./definitions.ts";
 export { type QueueDependencies, Queues } from "./queues_part.ts";
-export {
-  COMPENSATION_GATE,
-  DEQUEUE_GATE,
-  ONE_PHASE_GATE,
-  QUEUE_TABLE,
-  REPLIES_GATE,
-  WORKFLOWS_GATE,
-} from "./table/mod.ts";
+export { COMPENSATION_GATE, QUEUE_TABLE } from "./table/mod.ts";
 export type { ServiceDispatch } from "./service_dispatch.ts";
 export type { ServiceRunner, TransactJob } from "./service_runner.ts";
 export type * from "./external_engine.ts";

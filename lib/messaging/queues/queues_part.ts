@@ -1,17 +1,13 @@
 import {
-  capabilitiesIn,
-  type Capability,
   ClusterError,
   type Json,
   type Metric,
   type Millis,
   onAbort,
   OUTCOME_UNKNOWN,
-  unsupported,
 } from "../../base/core/mod.ts";
 import type { Leadership } from "../../cluster/consensus/mod.ts";
 import type { MembershipService } from "../../cluster/membership/mod.ts";
-import { isLive } from "../../cluster/membership/swim/mod.ts";
 import type { NodeContext, Part } from "../../base/part/mod.ts";
 import {
   type CallTracer,
@@ -125,7 +121,6 @@ export class Queues implements Part, QueueEngine {
       allows: rpc.registry.allows,
       mayEnqueue: (principal, queue) => senders.allows(principal, queue),
       database: hooks.database,
-      deliversReplies: (member) => this.#deliversReplies(member),
     }, state.leaderCalls);
     this.client = new QueueClient(node.ports, this, undefined, (job, handler) => {
       const { tracer } = rpc.registry;
@@ -170,7 +165,6 @@ export class Queues implements Part, QueueEngine {
       allows: rpc.registry.allows,
       embedded: this.engine,
       hold: this.#below.hold,
-      olderMember: () => this.#olderMember(),
       announce: (queues, signal) => this.dispatch.announce(queues, signal),
     };
   }
@@ -245,40 +239,6 @@ export class Queues implements Part, QueueEngine {
     return master === undefined ? reply : { ...reply, master };
   }
 
-  /** Version 0.3.0 brought both `each` and workflows. */
-  #olderMember(capability: Capability = "put-each"): string | undefined {
-    return this.#below.membership.members().find(({ state, tags, services }) =>
-      isLive(state) && !capabilitiesIn(tags, services).includes(capability)
-    )?.name;
-  }
-
-  /** Version 0.6.0 brought both `replies` and `apps-0.6`. */
-  #deliversReplies(member: string | undefined): boolean {
-    const named = this.#below.membership.members().filter(({ name, state }) =>
-      name === member && isLive(state)
-    );
-    return named.length > 0 &&
-      named.every(({ tags, services }) => capabilitiesIn(tags, services).includes("apps-0.6"));
-  }
-
-  #checkTakeById(): void {
-    if (this.#external !== undefined) {
-      throw new ClusterError(
-        "NOT_SUPPORTED",
-        "Jobs in PostgreSQL (--queues) cannot be taken by id",
-      );
-    }
-    const older = this.#olderMember("transactions-0.5");
-    if (older !== undefined) throw unsupported("transactions-0.5", `Member ${older}`);
-  }
-
-  /** A batch may be retried at any member, and only one that knows `each` recognises it. */
-  #describeBatches(): QueueReply<"put"> {
-    if (this.#olderMember() !== undefined) throw unsupported("put-each", "A member");
-    // In PostgreSQL a put may wait for an application's transaction that holds its id.
-    return { jobs: [], withIds: this.#external === undefined };
-  }
-
   async #execute<Request extends QueueRequest>(
     request: Request,
     caller: QueueCaller,
@@ -305,12 +265,19 @@ export class Queues implements Part, QueueEngine {
       if (request.options?.topics) await this.bindings.announce(membership, client);
       return reply as QueueReply<Request["op"]>;
     }
-    if (request.op === "take" && request.job !== undefined) this.#checkTakeById();
+    if (request.op === "take" && request.job !== undefined && this.#external !== undefined) {
+      throw new ClusterError(
+        "NOT_SUPPORTED",
+        "Jobs in PostgreSQL (--queues) cannot be taken by id",
+      );
+    }
     if (request.op === "take" && request.workflows) {
       return await engine.execute<Request>({ ...request, member: this.#node.self.name }, caller);
     }
     if (request.op === "put" && request.each && request.jobs.length === 0) {
-      return this.#describeBatches() as QueueReply<Request["op"]>;
+      // In PostgreSQL a put may wait for an application's transaction that holds its id.
+      const reply: QueueReply<"put"> = { jobs: [], withIds: this.#external === undefined };
+      return reply as QueueReply<Request["op"]>;
     }
     if (tracer === undefined || request.op !== "put") return await engine.execute(request, caller);
     if (request.each) {

@@ -1,6 +1,5 @@
 import {
   CALL_TIMEOUT_MS,
-  capabilitiesIn,
   ClusterError,
   isInDoubt,
   type Millis,
@@ -59,10 +58,7 @@ export class TopicBindings implements EventStore {
   /** Resolves when the reachable members know that a binding has changed. */
   async announce(membership: MembershipService, calls: MemberCalls): Promise<void> {
     const request = { service: CHANGED_SERVICE, body: null, timeoutMs: SYNC_MS };
-    const members = membership.members()
-      .filter(({ state, tags, services }) =>
-        isLive(state) && capabilitiesIn(tags, services).includes("events")
-      );
+    const members = membership.members().filter(({ state }) => isLive(state));
     await Promise.allSettled(members.map(({ id }) => calls.call(id, request)));
   }
 
@@ -177,9 +173,8 @@ export class TopicBindings implements EventStore {
     const request = { events: [], isAwaited: false, timeoutMs: CALL_TIMEOUT_MS };
     try {
       this.#bound = indexOf((await this.#request(request)).topics ?? []);
-    } catch (error) {
-      // A master of an older version has no queues. Otherwise the last copy has to do.
-      if (ClusterError.from(error).details?.["missing"] !== undefined) this.#bound = undefined;
+    } catch {
+      // The last copy has to do.
     }
     this.#freshUntil = Math.min(this.#freshUntil, clock.now() + COPY_MS);
   }

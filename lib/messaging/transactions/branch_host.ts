@@ -5,7 +5,6 @@ import {
   type NodeId,
   SERVICES_IN_RECORD,
   type Timer,
-  unsupported,
   utf8Bytes,
 } from "../../base/core/mod.ts";
 import { BATCH_JOBS } from "../queues/protocol/mod.ts";
@@ -177,11 +176,9 @@ export class BranchHost implements TransactionHost {
     }
   }
 
-  /** A branch's vote. A master that asks this of job operations would commit without them. */
-  prepare(gid: string, master: () => string): Promise<PreparedBranch[]> {
-    const branch = this.#voter(gid);
-    if (branch.staged.length > 0) throw unsupported("transactions-0.5", `Member ${master()}`);
-    return branch.prepare();
+  /** A branch's vote. */
+  prepare(gid: string): Promise<PreparedBranch[]> {
+    return this.#voter(gid).prepare();
   }
 
   /** The vote of a branch of job operations. */

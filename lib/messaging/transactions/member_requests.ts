@@ -13,19 +13,18 @@ interface Dependencies {
   readonly roles: LazyRoles;
   /** This node's databases, by resource name. */
   readonly keepers: () => ReadonlyMap<string, ResourceKeeper>;
-  readonly masterName: () => string;
 }
 
 /**
  * Passes a request to `host`, which tracks this node's branches, or to the database that it names.
  */
 export async function serveAsMember(
-  { roles, keepers, masterName }: Dependencies,
+  { roles, keepers }: Dependencies,
   request: MemberRequest,
 ): Promise<unknown> {
   const { host, finishers } = roles.loaded ?? await roles.load();
   if (request.op === "prepare") {
-    return await host.prepare(request.gid, masterName).catch((cause) => {
+    return await host.prepare(request.gid).catch((cause) => {
       // A failed vote does not say which database refused, and most drivers drop the database's
       // hint. So the error lists every setting that is known to prevent two-phase commit.
       const obstacles = [...keepers().values()].flatMap((it) => it.twoPhaseObstacle ?? []);

@@ -1,14 +1,13 @@
 import type { Queues } from "../queues/mod.ts";
-import { DEQUEUE_GATE, logJobs } from "../queues/table/mod.ts";
+import { logJobs } from "../queues/table/mod.ts";
 import type { AgreedTable, MasterLog } from "../../cluster/state/mod.ts";
-import {
-  type Ledger,
-  type LoggedEffects,
-  TRANSACTION_TABLE,
-  type TransactionTable,
-  type TxCommand,
-  type TxEntry,
-  type TxRecord,
+import type {
+  Ledger,
+  LoggedEffects,
+  TransactionTable,
+  TxCommand,
+  TxEntry,
+  TxRecord,
 } from "./coordinator/mod.ts";
 import type { TxEffects } from "./protocol/mod.ts";
 
@@ -51,7 +50,6 @@ export function embeddedBackend(
       const by = other === principal ? {} : { by: other ?? null };
       given.push(...jobs.map((job) => ({ ...job, ...by })));
       if (done.length === 0) continue;
-      if (other !== principal) await log.enable(DEQUEUE_GATE);
       rest.done = [...rest.done ?? [], ...done.map((each) => ({ ...each, ...by }))];
     }
     if (given.length === 0 && !rest.done?.length) return rest;
@@ -76,7 +74,6 @@ export function embeddedBackend(
           return log.isWritable;
         },
         async beginEpoch() {
-          log.checkKnown(TRANSACTION_TABLE);
           return log.epoch ?? await log.beginEpoch();
         },
         confirm: async () => void await table.read(),

@@ -221,7 +221,6 @@ export class Transactions implements Part, TransactionAccess {
   }
 
   #serveAsMember(request: MemberRequest): Promise<unknown> {
-    const masterName = () => this.#members.nameOf(this.#below.consensus.leader ?? this.#node.id);
-    return serveAsMember({ roles: this.#roles, keepers: () => this.#keepers, masterName }, request);
+    return serveAsMember({ roles: this.#roles, keepers: () => this.#keepers }, request);
   }
 }

@@ -68,7 +68,6 @@ class InMemoryCluster implements FakeCluster {
       },
       call: ({ service, body, ...options }) => this.client.call(service, body, options),
       lane: () => ({ send() {} }),
-      refusalOf: () => undefined,
     });
     const answer = async (): Promise<HandlerRun> => {
       // The handler's own deadline is later, so that a hang is always reported as one.

@@ -2,10 +2,7 @@ import { assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import { connect } from "../../../lib/mod.ts";
 import { foundSecured } from "../../clients/secured_node.ts";
 import { eventually } from "../../support/eventually.ts";
-import { freePort } from "../../support/free_ports.ts";
-import { failureOf, LocalCluster, stateOf } from "../../support/local_cluster.ts";
-import { ProcessCluster } from "../../support/process_cluster.ts";
-import { HAS_RELEASES, mainOf } from "../../support/release.ts";
+import { failureOf, LocalCluster } from "../../support/local_cluster.ts";
 
 Deno.test("principals keep to their own events and cached replies", async (test) => {
   await using cluster = new LocalCluster();
@@ -67,7 +64,7 @@ Deno.test("principals keep to their own events and cached replies", async (test)
     assertEquals([await seen(ada, id), await seen(ada, topic)], [topic, topic]);
     assertNotEquals(await seen(bob, id), topic);
     assertEquals(await seen(bob, topic), null);
-    // A client that has moved here from a 0.3.0 member still sends the topic that it got there.
+    // A topic that spells out the principal names the same inbox.
     assertEquals(await seen(ada, `$client.${await ada.call("who", 1, there)}.${id}`), topic);
   });
 
@@ -146,85 +143,4 @@ Deno.test("principals keep to their own events and cached replies", async (test)
     await setRole("subscribe:orders.new");
     assertEquals((await failureOf(events.next())).code, "FORBIDDEN");
   });
-});
-
-Deno.test(
-  "a be12f763 member refuses events and routes by name",
-  { ignore: !HAS_RELEASES },
-  async () => {
-    await using cluster = new LocalCluster();
-    await using processes = new ProcessCluster(await mainOf("be12f763"));
-    const node = await cluster.found();
-    const setRoute = () =>
-      node.call("muster.route", { op: "set", service: "s", route: { else: "v2" } });
-    for (const name of ["s", "s@v2"]) node.handle(name, () => name);
-    const old = await processes.start("old", node, "--observer");
-    await using client = await connect({ clusterip: [old.address] });
-    for (
-      const attempt of [
-        () => client.publishAndWait("t"),
-        () => client.subscribe("t"),
-        () => Array.fromAsync(client.query("s")),
-        setRoute,
-      ]
-    ) {
-      const { code, message } = await failureOf(attempt());
-      assertMatch(`${code} ${message}`, /^NOT_SUPPORTED Member old does not support/);
-    }
-    assertEquals(await client.call("s@v2"), "s@v2");
-    assertEquals((await Array.fromAsync(node.query("echo", 1))).map(({ reply }) => reply), [1, 1]);
-    const events = (await node.subscribe("t"))[Symbol.asyncIterator]();
-    await node.publishAndWait("t", 1);
-    assertEquals((await events.next()).value.body, 1);
-    await Promise.all([client.close(), processes.leave(old)]);
-  },
-);
-
-Deno.test("a be12f763 member cannot join or return while a route exists", {
-  ignore: !HAS_RELEASES,
-}, async () => {
-  await using stack = new AsyncDisposableStack();
-  const data = stack.adopt(
-    await Deno.makeTempDir(),
-    (path) => Deno.remove(path, { recursive: true }),
-  );
-  const node = await stack.use(new LocalCluster()).found();
-  const main = await mainOf("be12f763");
-  const port = String(freePort());
-  const start = (...flags: string[]) =>
-    stack.use(new Deno.Command(Deno.execPath(), {
-      args: ["run", "-A", "--no-check", main, "--myport", port, "--observer"]
-        .concat("--clusterip", node.address, ...flags),
-      stdout: "piped",
-      stderr: "piped",
-      signal: AbortSignal.timeout(30_000),
-    }).spawn());
-  const until = (state: string) =>
-    eventually(`old is ${state}`, () => stateOf(node, "old") === state, [node], 30_000);
-  const durable = ["--name", "old", "--data", data];
-  const joinAndCrash = async () => {
-    const child = start(...durable);
-    await until("alive");
-    await eventually(
-      "it has saved its identity",
-      () =>
-        [...Deno.readDirSync(data)].some(({ name, isFile }) =>
-          isFile && !name.endsWith(".new") &&
-          Deno.readTextFileSync(`${data}/${name}`).includes(node.id)
-        ),
-    );
-    child.kill("SIGKILL");
-    await child.output();
-    await until("dead");
-  };
-  await joinAndCrash();
-  await node.call("muster.route", { op: "set", service: "s", route: { else: "v2" } });
-  for (const flags of [durable, ["--name", "fresh"]]) {
-    const { success, stdout, stderr } = await start(...flags).output();
-    const output = await new Blob([stdout, stderr]).text();
-    assertMatch(output, new RegExp(`Member ${flags[1]} does not support routes`));
-    assertEquals(success, false);
-  }
-  await node.call("muster.route", { op: "del", service: "s" });
-  await joinAndCrash();
 });

@@ -96,7 +96,7 @@ Deno.test("other cron dialects are read correctly or refused by name", async () 
     "0 9 ? * 7": "01-03T09:00 01-10T09:00",
     "0 9 2 * THU": "01-02T09:00 01-07T09:00",
     "0 0 9 1-7 * +MON": "01-04T09:00 02-01T09:00",
-    // Version 0.2.0 read these as their authors meant them.
+    // The dialects agree on these, or only one reading is plausible.
     "0 0 9 2,15 * THU": "01-02T09:00 01-07T09:00",
     "0 0 9 ? * 1-5": "01-01T09:00 01-04T09:00",
     "0 0 9 ? * 1-7": "01-01T09:00 01-02T09:00",
@@ -110,7 +110,6 @@ Deno.test("other cron dialects are read correctly or refused by name", async () 
     const runs = await runsOf((await set(cron)).cron!, "UTC", from, from + 60 * DAY);
     assertEquals(runs.slice(0, 2).join(" "), expected, cron);
   }
-  // What is stored must be readable by a master of version 0.2.0.
   assertEquals((await set("0 0/12 * * *")).cron, "0 0-23/12 * * *");
   const refused = {
     "0 0 12 ? * 2": "Quartz",
@@ -153,9 +152,9 @@ Deno.test("an ambiguous expression that is already stored keeps its meaning", as
   const node = await cluster.found();
   await node.queue("q").create();
   const options = { queue: "q", cron: "0 0 12 ? * 2" };
-  // As a member of version 0.2.0 passes it on.
+  // Members refuse the expression, but the master stores what they pass on.
   const request = { op: "schedule-set", name: "s", options };
   await node.call("muster.queue-master", { request }, { node: node.id });
-  const { next } = await node.schedule("s").set(options);
+  const { next } = await node.schedule("s").show();
   assertEquals(new Date(next!).getUTCDay(), 2);
 });

@@ -266,15 +266,8 @@ Deno.test("a cancellation that reaches no failed step does not end rollback", as
   });
   await wait(queue.putMany(["wide", "done"].map((id) => ({ body: id, id }))));
   await world.run(2_000);
-  const { enable } = MasterLog.prototype;
-  using _ = { [Symbol.dispose]: () => MasterLog.prototype.enable = enable };
-  const gates: string[] = [];
-  MasterLog.prototype.enable = function (gate) {
-    gates.push(gate.name);
-    return enable.call(this, gate);
-  };
   assertEquals(await wait(queue.cancel("done")), "done");
   assertEquals(await wait(queue.cancel("wide")), "ready");
   await world.run(2_000);
-  assertEquals([gates, (await wait(node.queue("parts").show())).totals.cancelled], [[], 6_000]);
+  assertEquals((await wait(node.queue("parts").show())).totals.cancelled, 6_000);
 });

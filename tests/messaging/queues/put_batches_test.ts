@@ -1,14 +1,12 @@
-import { assert, assertEquals } from "@std/assert";
+import { assertEquals } from "@std/assert";
 import postgres from "postgres";
 import { randomBelow, SeededRandom } from "../../../lib/base/core/mod.ts";
 import { systemPorts } from "../../../lib/base/io/mod.ts";
-import { connect, type EnqueuedJob, type Json, type Node, type Queue } from "../../../lib/mod.ts";
+import type { EnqueuedJob, Json, Node, Queue } from "../../../lib/mod.ts";
 import { QueueClient } from "../../../lib/messaging/queues/client/mod.ts";
 import type { QueueRequest } from "../../../lib/messaging/queues/protocol/mod.ts";
 import { DatabaseServer, needing } from "../../support/database_server.ts";
 import { LocalCluster } from "../../support/local_cluster.ts";
-import { ProcessCluster } from "../../support/process_cluster.ts";
-import { HAS_RELEASES, mainOf } from "../../support/release.ts";
 
 const LIMITS = [{}, { maxJobs: 20 }, { maxJobs: 39 }, { maxBytes: 2_000 }, {}, { maxIds: 2 }, {}];
 /** The cases from this one on have deduplication ids. */
@@ -49,7 +47,7 @@ async function compare(node: Node): Promise<void> {
     const actual = puts.map(({ body, ...job }) => outcomeOf(queue.put(body, job)));
     assertEquals(await Promise.all(actual), expected, `seed ${seed}`);
     assertEquals(await bodiesIn(batched), await bodiesIn(singly), `seed ${seed}`);
-    if (seed < WITH_IDS) assertEquals(requests.length, 3, "a probe and two batches");
+    if (seed < WITH_IDS) assertEquals(requests.length, 2, "two batches");
 
     await batched.alter({ maxJobs: 1e6, maxBytes: 1e9, maxIds: 1e6 });
     await Promise.all(requests.map(repeat));
@@ -86,24 +84,4 @@ Deno.test(needing(["postgres"], "the puts of one turn in PostgreSQL"), async (t)
     });
     assertEquals([(await held).duplicate, await bodiesIn(queue)], [true, [0, 1, 3, 4]]);
   });
-});
-
-Deno.test({
-  name: "with a member of 0.2.0 in the cluster, puts go singly and stay in order",
-  ignore: !HAS_RELEASES,
-  async fn() {
-    await using released = new ProcessCluster(await mainOf("a27030e0"));
-    await using cluster = new LocalCluster();
-    const node = await cluster.found();
-    const old = await released.start("old", node);
-    for (const [index, { address }] of [node, old].entries()) {
-      await using client = await connect({ clusterip: [address] });
-      const queue = client.queue(`q${index}`);
-      await queue.create();
-      const bodies = Array.from({ length: 40 }, (_, n) => n);
-      await Promise.allSettled(bodies.map((n) => queue.put(n, n === 5 ? { at: 2 ** 50 } : {})));
-      assertEquals(await bodiesIn(queue), bodies.toSpliced(5, 1));
-      assert((await client.queues()).length > index);
-    }
-  },
 });

@@ -15,8 +15,6 @@ import { EmbeddedQueues } from "../../../lib/messaging/queues/embedded/embedded_
 import { tokenFor } from "../../clients/secured_node.ts";
 import { SimCluster } from "../../sim/sim_cluster.ts";
 import { failureOf, LocalCluster } from "../../support/local_cluster.ts";
-import { ProcessCluster } from "../../support/process_cluster.ts";
-import { HAS_RELEASES, mainOf } from "../../support/release.ts";
 import { until } from "./postgres/checks.ts";
 
 const XATMI_KEY = "muster.xatmi";
@@ -264,31 +262,4 @@ Deno.test("a reply needs the requester's access to its queue, as of the request"
     "committed",
     "deferred",
   ]);
-});
-
-Deno.test({
-  name: "a 0.5.0 voter prevents enabling replies, and a 0.5.0 observer gets no job that needs one",
-  ignore: !HAS_RELEASES,
-  async fn() {
-    await using released = new ProcessCluster(await mainOf("e6320a33"));
-    await using cluster = new LocalCluster();
-    const [node] = await cluster.start("a", "b") as [Node];
-    await createQueues(node, {});
-    const queue = node.queue("q");
-    const voter = await released.start("old", node);
-    await voter.voters(3);
-    const request = { op: "alter", queue: "q", options: { replies: "success" } };
-    const refusal = await failureOf(node.call("muster.queue", request, { node: node.id }));
-    assertMatch(refusal.message, /"replies", and old has not/);
-    await released.leave(voter);
-
-    const observer = await released.start("observer", node, "--observer");
-    await using client = await connect({ clusterip: [observer.address] });
-    await client.offer({ s: () => "old" });
-    assertEquals(await queue.result((await queue.put(null)).id), "old");
-    await queue.alter({ replies: "success" });
-    const { id } = await queue.put(message("new"));
-    offer(node);
-    assertEquals(await queue.result(id), "new");
-  },
 });

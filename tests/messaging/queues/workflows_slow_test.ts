@@ -9,7 +9,7 @@ import {
   STEP_BYTES,
 } from "../../../lib/messaging/queues/protocol/mod.ts";
 import { RecordCache } from "../../../lib/messaging/queues/client/record_cache.ts";
-import { WORKFLOWS_GATE } from "../../../lib/messaging/queues/mod.ts";
+import { WORKFLOWS_GATE } from "../../../lib/messaging/queues/table/mod.ts";
 import { MasterLog } from "../../../lib/cluster/state/mod.ts";
 import { SimCluster } from "../../sim/sim_cluster.ts";
 import { failureOf } from "../../support/local_cluster.ts";
@@ -43,7 +43,7 @@ const noSpace = () => {
   throw new ClusterError("NO_SPACE", "The disk is full");
 };
 
-Deno.test("released features, reads and refused requests do not end rollback", async () => {
+Deno.test("plain jobs, their steps and reads do not pass the gate", async () => {
   const { wait, queue, work, run } = await withQueue();
   const gates: string[] = [];
   using _ = replace("enable", ({ name }) => Promise.resolve(void gates.push(name)));
@@ -58,13 +58,6 @@ Deno.test("released features, reads and refused requests do not end rollback", a
       queue.purge({ state: "waiting" }),
     ]),
   );
-  const refused = [
-    queue.signal("none", "go"),
-    queue.signal("job", "go"),
-    queue.rerun("job"),
-    queue.rerun("later", { from: "a" }),
-  ];
-  await wait(Promise.all(refused.map(failureOf)));
   assertEquals([await wait(queue.cancel("later", { kill: true })), gates], ["cancelled", []]);
 });
 

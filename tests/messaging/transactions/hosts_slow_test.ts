@@ -3,8 +3,6 @@ import { connect, type Json } from "../../../lib/mod.ts";
 import { eventually } from "../../support/eventually.ts";
 import { failureOf, LocalCluster } from "../../support/local_cluster.ts";
 import { until } from "../../support/polling.ts";
-import { ProcessCluster } from "../../support/process_cluster.ts";
-import { HAS_RELEASES, mainOf } from "../../support/release.ts";
 import { OtelCollector } from "../../monitoring/tracing/otel_collector.ts";
 import { hooks } from "./support.ts";
 
@@ -160,28 +158,6 @@ Deno.test("in a secured cluster, transactions have owners and need rights", asyn
     assertEquals((await each.transact(() => {}, { idempotencyId: "same" })).duplicate, false);
   }
 });
-
-Deno.test(
-  "a released node is never sent a call in a transaction",
-  { ignore: !HAS_RELEASES },
-  async () => {
-    await using released = new ProcessCluster(await mainOf("be12f763"));
-    await using cluster = new LocalCluster();
-    const node = await cluster.found({ volatileTransactions: true });
-    const old = await released.start("old", node, "--observer");
-    await using viaOld = await connect(old.address);
-    let runs = 0;
-    await using _offer = await viaOld.offer({ work: () => runs++ });
-    await node.transact(async (tx) => {
-      assertEquals((await failureOf(tx.call("work", null, { node: "old" }))).code, "NOT_SUPPORTED");
-      assertEquals(
-        (await failureOf(viaOld.call("work", null, { tx: tx.token }))).code,
-        "NOT_SUPPORTED",
-      );
-    });
-    assertEquals([(await failureOf(viaOld.transact(() => {}))).code, runs], ["NOT_READY", 0]);
-  },
-);
 
 Deno.test("a transaction is one trace", async () => {
   await using collector = new OtelCollector();

@@ -5,7 +5,7 @@ import { DatabaseServer, needing } from "../../support/database_server.ts";
 import { failureOf, LocalCluster } from "../../support/local_cluster.ts";
 import { until } from "../../support/polling.ts";
 import { ProcessCluster } from "../../support/process_cluster.ts";
-import { HAS_RELEASES, mainOf } from "../../support/release.ts";
+import { HAS_RELEASES, LAST_RELEASE, mainOf } from "../../support/release.ts";
 import { hooks } from "./support.ts";
 
 const WORKER = new URL("sql_worker.mjs", import.meta.url).pathname;
@@ -13,7 +13,7 @@ const LIBRARY = new URL("../../../lib/mod.ts", import.meta.url).href;
 const PATIENT = { timeoutMs: 60_000 };
 const VERSIONS = ["old", "new"] as const;
 
-const test = needing(["postgres", "mariadb"], "transactions span 0.2.0 and this version");
+const test = needing(["postgres", "mariadb"], "transactions span the last release and this one");
 
 Deno.test({ ...test, ignore: test.ignore || !HAS_RELEASES }, async (t) => {
   await using orders = await DatabaseServer.start("postgres");
@@ -21,7 +21,7 @@ Deno.test({ ...test, ignore: test.ignore || !HAS_RELEASES }, async (t) => {
   const both = [orders, stock];
   for (const db of both) await db.query("create table item (id int primary key)");
   const resources = { orders: orders.url, stock: stock.url };
-  const main = await mainOf("a27030e0");
+  const main = await mainOf(LAST_RELEASE);
   const worker = (library: string) => ({
     command: [Deno.execPath(), "run", "-qA", WORKER, library, orders.url, stock.url],
     startTimeoutMs: PATIENT.timeoutMs,

@@ -26,7 +26,7 @@ import {
 import { inFolder } from "../../support/in_folder.ts";
 import { failureOf, LocalCluster } from "../../support/local_cluster.ts";
 import { until } from "../../support/polling.ts";
-import { HAS_RELEASES, mainOf } from "../../support/release.ts";
+import { HAS_RELEASES } from "../../support/release.ts";
 import { addStaging } from "./staging_copy.ts";
 import { addTenant, checkTenant, superuserUrl } from "./tenant_role.ts";
 
@@ -538,24 +538,17 @@ async function checkSetups(t: Deno.TestContext, shop: Shop): Promise<void> {
     await job.expect("done");
     assertMatch((await failureOf(shop.queue.rerun(job.id))).message, /commits only once/);
   });
-  await t.step("a member needs no resource, and an older library keeps two phases", async () => {
+  await t.step("a member needs no resource", async () => {
     await using cluster = new LocalCluster();
     const member = await cluster.join(node, { data: `${shop.data}-member` });
-    const mains = [new URL("../../../main.ts", import.meta.url).pathname];
-    if (HAS_RELEASES) mains.push(await mainOf("0c841ad3"));
-    for (const [age, main] of mains.entries()) {
-      const [to, library] = [`worker${age}`, main.replace(/main.ts$/, "lib/mod.ts")];
-      const script = new URL("job_worker.mjs", import.meta.url).pathname;
-      const command = [Deno.execPath(), "run", "-qA", script, `file://${library}`, db.url, to];
-      await member.serve(to, { command, startTimeoutMs: PATIENT.timeoutMs });
-      const { id } = await shop.put({ to });
-      assertEquals(await shop.queue.result(id, PATIENT), 1);
-      assertEquals(
-        (await db.query(`select id from muster_jobs where id = '${id}'`)).length,
-        1 - age,
-      );
-      await until(async () => (await db.prepared()).length === 0);
-    }
+    const library = new URL("../../../lib/mod.ts", import.meta.url).href;
+    const script = new URL("job_worker.mjs", import.meta.url).pathname;
+    const command = [Deno.execPath(), "run", "-qA", script, library, db.url, "worker"];
+    await member.serve("worker", { command, startTimeoutMs: PATIENT.timeoutMs });
+    const { id } = await shop.put({ to: "worker" });
+    assertEquals(await shop.queue.result(id, PATIENT), 1);
+    assertEquals((await db.query(`select id from muster_jobs where id = '${id}'`)).length, 1);
+    await until(async () => (await db.prepared()).length === 0);
   });
 }
 

@@ -1,4 +1,3 @@
-import { ClusterError } from "../../../base/core/mod.ts";
 import type { JobFilter, Queue } from "../../../messaging/queues/client/mod.ts";
 import { BATCH_JOBS } from "../../../messaging/queues/protocol/mod.ts";
 import { readJobReport } from "../../../messaging/queues/report/mod.ts";
@@ -36,11 +35,6 @@ function stateOf<State extends string>(
   return "dead";
 }
 
-/** Members before 0.4.0 refuse the state `queued`, with no code of its own. */
-function isUnknownState(error: unknown): boolean {
-  return error instanceof ClusterError && error.code === "BAD_REQUEST";
-}
-
 function bulkCommand(
   command: Omit<QueueCommand, "prepare">,
   { verb, states, byDefault }: {
@@ -63,16 +57,8 @@ function bulkCommand(
         using progress = context.progress(verb);
         const onProgress = (count: number, total: number): void =>
           progress.tell(count, total, jobsText(count));
-        const run = (state: BulkState | "queued"): Promise<number> =>
-          apply(client.queue(name), { state, onProgress }, args);
-        const count = ids.length > 0
-          ? await apply(client.queue(name), { ids }, args)
-          : await run(chosen ?? byDefault).catch(async (error) => {
-            if (
-              chosen !== undefined || byDefault !== "queued" || !isUnknownState(error)
-            ) throw error;
-            return await run("delayed") + await run("ready");
-          });
+        const filter = ids.length > 0 ? { ids } : { state: chosen ?? byDefault, onProgress };
+        const count = await apply(client.queue(name), filter, args);
         return [{ count }, `${verb} ${jobsText(count)}`];
       };
     },

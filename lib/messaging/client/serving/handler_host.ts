@@ -1,7 +1,6 @@
 import {
   CALL_TIMEOUT_MAX_MS,
   CALL_TIMEOUT_MS,
-  type Capability,
   checkCallback,
   type Clock,
   ClusterError,
@@ -49,8 +48,6 @@ export interface HostChannel {
   send(message: Message): void;
   /** Carries the chunks of one stream. */
   lane(): Lane;
-  /** `NOT_SUPPORTED` if the node lacks that protocol extension. */
-  refusalOf(capability: Capability): ClusterError | undefined;
   /** Makes a call on behalf of the call with the id `parent`. */
   call(request: OutgoingRequest, parent: number): Promise<Json>;
 }
@@ -177,10 +174,6 @@ export class HandlerHost {
         return this.#channel.send({ type: "reply", id, body: sendableReply(service, reply) });
       }
       checkBody("The reply of", service, reply.body);
-      const refusal = this.#channel.refusalOf("forward");
-      if (refusal !== undefined) {
-        throw refusal;
-      }
       this.#channel.send(reply.toMessage(id));
     } catch (thrown) {
       if (!(isClusterError(thrown) || context.isAbandoned)) logFailure(context, thrown);

@@ -122,7 +122,6 @@ export class StandingOffer implements Offer {
       participant,
       send: (message) => client.send(message),
       lane: () => client.lane(),
-      refusalOf: (capability) => client.refusalOf(capability),
       call: (request) => this.#cluster.call(request),
     });
     client.intercept = (message) => {

@@ -1,6 +1,5 @@
 import {
   CAPABILITIES,
-  type Capability,
   checkCallback,
   type Clock,
   ClusterError,
@@ -8,8 +7,6 @@ import {
   type Message,
   onAbort,
   OUTCOME_UNKNOWN,
-  parseCapabilities,
-  unsupported,
 } from "../../../base/core/mod.ts";
 import {
   cancelled,
@@ -36,7 +33,7 @@ export interface ServingWorker {
    * Makes this worker offer a service, or replaces its handler.
    *
    * @throws {ClusterError} `BAD_REQUEST` if the name is invalid or another program on the node has
-   * it; `NOT_SUPPORTED` on a node before 0.3.0.
+   * it.
    */
   advertise(service: string, handler: Handler): Promise<void>;
   /** Stops new calls of a service to this worker. */
@@ -68,7 +65,6 @@ export async function runWorker(
     send: (message) => channel.send(message),
     call: (request, parent) => calls.call(request, parent),
     lane: () => channel,
-    refusalOf: (capability) => calls.refusalOf(capability),
   });
   const start = async (wanted: string[]): Promise<void> => {
     if (onStart !== undefined) await onStart(servingWorker(handlers, calls));
@@ -90,10 +86,7 @@ export async function runWorker(
     if (type === "reply" || type === "error" || HANDLER_MESSAGES.includes(type)) {
       calls.receive(message);
     } else if (type === "ping") channel.send({ type: "pong" });
-    else if (type === "hello") {
-      calls.capabilities = parseCapabilities(message["capabilities"]);
-      start(message["services"] as string[]).catch(failure.reject);
-    }
+    else if (type === "hello") start(message["services"] as string[]).catch(failure.reject);
   });
   await Promise.race([reading, failure.promise]);
   calls.end();
@@ -123,8 +116,6 @@ function servingWorker(handlers: Record<string, Handler>, calls: CallsThroughNod
 
 /** A worker's own calls. They need no timers, because the node answers each by its deadline. */
 class CallsThroughNode {
-  /** What the node named in its `hello`. */
-  capabilities: readonly Capability[] = [];
   readonly #pipes = new Map<unknown, Pipe>();
   readonly #channel: WorkerChannel;
   readonly #pending = new Map<unknown, PromiseWithResolvers<Json>>();
@@ -134,16 +125,9 @@ class CallsThroughNode {
     this.#channel = channel;
   }
 
-  refusalOf(capability: Capability): ClusterError | undefined {
-    if (this.capabilities.includes(capability)) return undefined;
-    return unsupported(capability, "The node that runs this worker");
-  }
-
   async call({ signal, pipe, ...request }: OutgoingRequest, parent: number): Promise<Json> {
     const { service, body } = request;
     if (signal?.aborted === true) throw cancelled(service, signal, false);
-    const refusal = request.tx ? this.refusalOf("transactions") : pipe && this.refusalOf("streams");
-    if (refusal !== undefined) throw refusal;
     const id = ++this.#lastId;
     try {
       checkBody("The body for", service, body);
@@ -172,8 +156,6 @@ class CallsThroughNode {
 
   /** Changes the services that the node sends to this worker. */
   async ask(type: "advertise" | "withdraw", service: string): Promise<void> {
-    const refusal = this.refusalOf("advertise");
-    if (refusal !== undefined) throw refusal;
     const [id, answer] = [++this.#lastId, Promise.withResolvers<Json>()];
     this.#channel.send({ type, id, services: [service] });
     this.#pending.set(id, answer);

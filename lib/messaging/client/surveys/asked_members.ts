@@ -49,7 +49,7 @@ export async function askMembers<Answer>(
   return await askEach(access, node === undefined ? living : [findMember(members, node)], ask);
 }
 
-/** Queries members, `MEMBERS_ASKED` at a time. Older versions that lack the service are omitted. */
+/** Queries members, `MEMBERS_ASKED` at a time. */
 export async function askEach<Answer>(
   access: Pick<SurveyAccess, "timeoutMs" | "answerMs">,
   members: readonly MemberView[],
@@ -64,8 +64,7 @@ export async function askEach<Answer>(
     try {
       answers.push({ member, answer: await ask(next, Math.min(access.timeoutMs, answerMs)) });
     } catch (thrown) {
-      const error = ClusterError.from(thrown);
-      if (error.code !== "UNKNOWN_SERVICE") silent.push({ member, error });
+      silent.push({ member, error: ClusterError.from(thrown) });
     }
   };
   await Promise.all(members.map((member) => slots.run(() => askOne(member))));

@@ -112,8 +112,7 @@ export async function operateMembers(
     } catch (thrown) {
       const error = withAdvice(ClusterError.from(thrown));
       if (node === undefined && error.details?.["noFile"]) return { ...unasked, status: "absent" };
-      // Version 0.2.0 refuses to reload its file from afar. It has tried nothing, so others may.
-      hasStopped ||= operation.op !== "reload-config" || error.code !== "FORBIDDEN";
+      hasStopped = true;
       const status = UNANSWERED.has(error.code) ? "unreachable" : "failed";
       return { member, status, error, wasAsked: true };
     }

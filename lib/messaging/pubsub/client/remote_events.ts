@@ -28,7 +28,7 @@ export function remoteEvents(
       const text = `{"wait":${isAwaited},"events":${Batch.of(events).text}}`;
       const body = new EncodedJson(text) as unknown as Json;
       const service = PUBLISH_SERVICE;
-      return client.call({ service, body, timeoutMs, traceparent, requires: "events" });
+      return client.call({ service, body, timeoutMs, traceparent });
     },
     async open(request, signal) {
       const open = (): Promise<Feed> => openFeed(client, request, signal);
@@ -56,7 +56,7 @@ export async function openFeed(
   request: FeedRequest,
   signal: AbortSignal,
 ): Promise<Feed> {
-  const call = { service: SUBSCRIBE_SERVICE, body: request as Json, requires: "events" } as const;
+  const call = { service: SUBSCRIBE_SERVICE, body: request as Json };
   const stream: Stream<unknown> = openStream(
     { ...call, idleMs: 0 },
     (all) => {

@@ -14,7 +14,6 @@ import {
   type Settlement,
 } from "../protocol/mod.ts";
 import { HeldJob, isAlreadySettled } from "./held_job.ts";
-import { tooOld } from "./job_errors.ts";
 import type { JobHolder } from "./job_writer.ts";
 import { inMicrotask } from "./microtask.ts";
 import { RecordBatcher } from "./record_batcher.ts";
@@ -57,7 +56,6 @@ export class ConsumerSession implements JobHolder {
   readonly retired: Promise<ClusterError | undefined>;
   /** Resolves when it has closed. */
   readonly ended: Promise<void>;
-  hasWorkflows: boolean;
   readonly recordCache: RecordCache = new RecordCache();
   readonly #owner: SessionOwner;
   readonly #consumer: string;
@@ -80,14 +78,13 @@ export class ConsumerSession implements JobHolder {
   /** Starts to consume under a lease that was requested at `askedAt`. */
   constructor(
     owner: SessionOwner,
-    { consumer, leaseMs, workflows }: QueueReply<"open">,
+    { consumer, leaseMs }: QueueReply<"open">,
     askedAt: Millis,
   ) {
     this.queue = owner.queue;
     this.requester = owner.requester;
     this.retired = this.#retired.promise;
     this.ended = this.#ended.promise;
-    this.hasWorkflows = workflows === true;
     this.#owner = owner;
     this.#consumer = consumer;
     this.#leaseMs = leaseMs;
@@ -184,7 +181,6 @@ export class ConsumerSession implements JobHolder {
     const { queue, requester } = this;
     const settle = batch.map(({ settlement }) => settlement);
     const isPoll = batch.length === 0;
-    const workflows = this.hasWorkflows && max > 0;
     const { signal } = isPoll ? this.#taking : this.#over;
     if (!isPoll) this.#isSettling = true;
     if (max > 0) this.#isTaking = true;
@@ -192,37 +188,25 @@ export class ConsumerSession implements JobHolder {
       if (max > 0) {
         const fields = { queue, consumer: this.#consumer, cursor: this.#cursor, max, settle };
         const reply = await requester.send(
-          { op: "take", ...fields, waitMs: isPoll ? POLL_MS : 0, ...workflows && { workflows } },
+          { op: "take", ...fields, waitMs: isPoll ? POLL_MS : 0, workflows: true },
           { signal },
         );
         confirm(batch, reply.refused);
         this.#start(reply);
-      } else {confirm(
-          batch,
-          (await requester.send({ op: "settle", queue, settle }, { signal })).refused,
-        );}
+      } else {
+        const reply = await requester.send({ op: "settle", queue, settle }, { signal });
+        confirm(batch, reply.refused);
+      }
     } catch (thrown) {
       const error = thrown as ClusterError;
-      const isUnknown = error.code === "BAD_REQUEST" || error.code === "NOT_SUPPORTED";
-      if (isUnknown && (workflows || batch.some(isPark))) this.#withoutWorkflows(batch, error);
-      else {
-        if (error.retryable || max > 0) this.#pending.unshift(...batch);
-        else for (const { reject } of batch) reject(error);
-        if (!signal.aborted) this.#failed(error);
-      }
+      if (error.retryable || max > 0) this.#pending.unshift(...batch);
+      else for (const { reject } of batch) reject(error);
+      if (!signal.aborted) this.#failed(error);
       if (error.retryable) await sleep(requester.clock, RETRY_PAUSE_MS, signal);
     }
     if (!isPoll) this.#isSettling = false;
     if (max > 0) this.#isTaking = false;
     this.schedule();
-  }
-
-  /** An older member or another engine has refused a request. A heartbeat may bring better news. */
-  #withoutWorkflows(batch: Pending[], error: ClusterError): void {
-    this.hasWorkflows = false;
-    this.#pending.unshift(...batch.filter((each) => !isPark(each)));
-    const reason = error.code === "BAD_REQUEST" ? tooOld(error) : error;
-    for (const { reject } of batch.filter(isPark)) reject(reason);
   }
 
   /** Queues the settlement of a run. A job that cannot park is still held, and fails instead. */
@@ -269,14 +253,13 @@ export class ConsumerSession implements JobHolder {
       await sleep(clock, everyMs, signal);
       const askedAt = clock.now();
       try {
-        const { cancelled, workflows } = await requester.send({
+        const { cancelled } = await requester.send({
           op: "heartbeat",
           queue,
           consumer: this.#consumer,
         }, { signal });
         if (signal.aborted) return;
         this.#renewed(askedAt);
-        this.hasWorkflows = workflows === true;
         for (const token of cancelled) {
           this.#jobs.get(token)?.abort(new ClusterError("CANCELLED", "The job was cancelled"));
         }
@@ -309,10 +292,6 @@ export class ConsumerSession implements JobHolder {
     if (error.retryable) this.#owner.report(error);
     else this.retire(error);
   }
-}
-
-function isPark({ settlement }: Pending): boolean {
-  return settlement.action === "park";
 }
 
 function confirm(batch: readonly Pending[], refused: Refusals): void {

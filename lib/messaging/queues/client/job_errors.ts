@@ -62,9 +62,3 @@ export function errorText(error: unknown): string {
   }
   return text.slice(0, JOB_ERROR_CHARACTERS);
 }
-
-/** Explains the refusal of a member that does not know an operation or field of workflows. */
-export function tooOld(cause: ClusterError): ClusterError {
-  const message = `Workflows need Muster 0.3.0 on every member: ${cause.message}`;
-  return new ClusterError("NOT_READY", message, { cause });
-}

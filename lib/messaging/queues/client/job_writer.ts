@@ -11,7 +11,7 @@ import {
   RESULT_BYTES,
   type Settlement,
 } from "../protocol/mod.ts";
-import { storable, tooOld, Unstorable } from "./job_errors.ts";
+import { storable, Unstorable } from "./job_errors.ts";
 import type { RecordCache } from "./record_cache.ts";
 import { copyRequest, type Requester, RETRY_PAUSE_MS } from "./requester.ts";
 
@@ -26,8 +26,6 @@ export interface JobHolder {
   readonly queue: string;
   /** Sends requests. */
   readonly requester: Requester;
-  /** Whether the engine last said that it has workflows. */
-  readonly hasWorkflows: boolean;
   /** The records that it has read. */
   readonly recordCache: RecordCache;
   /** Sends a settlement with the others of this turn, until it is confirmed or refused. */
@@ -138,9 +136,7 @@ export class JobWriter {
       } catch (thrown) {
         if (thrown instanceof Unstorable) throw thrown;
         const error = thrown as ClusterError;
-        if (error.code === "BAD_REQUEST" && !this.#holder.hasWorkflows) throw tooOld(error);
-        const hasOldVoter = error.code === "NOT_READY" && error.details?.["missing"] !== undefined;
-        if (!error.retryable || hasOldVoter || this.#isAborted()) throw error;
+        if (!error.retryable || this.#isAborted()) throw error;
         await sleep(this.#holder.requester.clock, RETRY_PAUSE_MS);
       }
     }

@@ -1,7 +1,6 @@
-import { type Clock, ClusterError, isInDoubt, type Millis } from "../../../base/core/mod.ts";
+import { type Clock, ClusterError, type Millis } from "../../../base/core/mod.ts";
 import {
   type EnqueuedJob,
-  hasWorkflowOptions,
   type NewJob,
   putAlone,
   type QueueReply,
@@ -13,10 +12,8 @@ import { inMicrotask } from "./microtask.ts";
 const SHARED_JOBS = 32;
 /** Characters of those puts, unless the first alone is larger: far below a frame. */
 const SHARED_CHARACTERS = 65_536;
-/** The longest that the first puts wait to learn whether the cluster takes batches. */
+/** The longest that puts wait to learn whether jobs with ids may share a request. */
 const PROBE_MS = 1_000;
-/** How long puts go singly before a cluster that takes no batches is asked again. */
-const SINGLY_MS = 10_000;
 
 /** What the batcher needs of its requester. */
 export interface PutSender {
@@ -40,19 +37,17 @@ interface Batch {
 
 /**
  * Sends the consecutive single puts that a program makes in one turn as one request, in which the
- * engine enqueues or refuses each on its own. Members before 0.3.0 cannot, and get them singly.
+ * engine enqueues or refuses each on its own.
  */
 export class PutBatcher {
   readonly #sender: PutSender;
-  /** In order. They wait for the end of their turn, and at first for the probe. */
+  /** In order. They wait for the end of their turn, or for the probe. */
   #waiting: Batch[] = [];
   /** The last of those, until its turn ends. */
   #open: Batch | undefined;
-  /** What the cluster said of batches; `undefined` if it takes none, or has not said. */
-  #support: { withIds: boolean } | undefined;
-  #probeAt: Millis = -Infinity;
+  /** Whether the engine lets jobs with deduplication ids share a request, once it has said. */
+  #withIds: boolean | undefined;
   #isProbing = false;
-  #hasProbed = false;
 
   constructor(sender: PutSender) {
     this.#sender = sender;
@@ -74,9 +69,8 @@ export class PutBatcher {
     this.#waiting = [];
     this.#open = undefined;
     for (const batch of waiting) {
-      const isShared = this.#support !== undefined &&
-        (this.#support.withIds || batch.jobs.every(({ id }) => id === undefined));
-      if (isShared && batch.jobs.length > 1) void this.#sendTogether(batch);
+      const isShared = batch.jobs.length > 1 && (this.#withIds || !hasIds(batch));
+      if (isShared) void this.#sendTogether(batch);
       else this.#sendSingly(batch);
     }
   }
@@ -86,9 +80,7 @@ export class PutBatcher {
     let batch = this.#open;
     if (
       batch?.queue !== queue || batch.jobs.length >= SHARED_JOBS ||
-      batch.characters + characters > SHARED_CHARACTERS ||
-      // A cluster that cannot store such a job refuses its whole batch.
-      hasWorkflowOptions(job) !== hasWorkflowOptions(batch.jobs[0] as NewJob)
+      batch.characters + characters > SHARED_CHARACTERS
     ) {
       this.#close();
       const giveUpAt = this.#sender.clock.now() + this.#sender.timeoutMs;
@@ -104,26 +96,25 @@ export class PutBatcher {
     const batch = this.#open;
     this.#open = undefined;
     if (batch === undefined) return;
-    if (this.#support === undefined && batch.jobs.length > 1) void this.#probe(batch.queue);
-    if (this.#hasProbed || !this.#isProbing) this.flush();
+    if (this.#isProbing) return;
+    if (this.#withIds === undefined && batch.jobs.length > 1 && hasIds(batch)) {
+      void this.#probe(batch.queue);
+    } else this.flush();
   }
 
   async #probe(queue: string): Promise<void> {
     const sender = this.#sender;
-    if (this.#isProbing || sender.clock.now() < this.#probeAt) return;
     this.#isProbing = true;
     try {
       const { withIds } = await sender.send(
         { op: "put", queue, jobs: [], each: true },
         Math.ceil(Math.min(PROBE_MS, sender.timeoutMs / 4)),
       );
-      if (withIds !== undefined) this.#support = { withIds };
+      this.#withIds = withIds;
     } catch {
-      // The puts meet the same error on their own, unless it is about batches.
+      // The puts meet the same error on their own.
     }
-    this.#probeAt = sender.clock.now() + SINGLY_MS;
     this.#isProbing = false;
-    this.#hasProbed = true;
     this.flush();
   }
 
@@ -140,11 +131,7 @@ export class PutBatcher {
         else resolve(jobs[next++] as EnqueuedJob);
       }
     } catch (error) {
-      // The jobs are valid, so this is an older member that has joined since the probe.
-      const isOlder = error instanceof ClusterError && error.code === "BAD_REQUEST";
-      if (isOlder) this.#support = undefined;
-      if (isOlder && !isInDoubt(error)) this.#sendSingly(batch);
-      else for (const { reject } of replies) reject(error);
+      for (const { reject } of replies) reject(error);
     }
   }
 
@@ -164,4 +151,8 @@ export class PutBatcher {
     const sender = this.#sender;
     return sender.send(request, Math.max(1, Math.ceil(giveUpAt - sender.clock.now())));
   }
+}
+
+function hasIds({ jobs }: Batch): boolean {
+  return jobs.some(({ id }) => id !== undefined);
 }

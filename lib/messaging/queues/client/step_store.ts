@@ -25,14 +25,14 @@ export interface SteppedJob extends RunningJob, Pick<Delivery, "traceparent" | "
 /**
  * Stores the steps of one run, and decides what an error of storage does to the run.
  *
- * Steps go to the checkpoint, as in version 0.2.0, until the job needs records. In a plain run, a
+ * Steps go to the checkpoint until the job needs records. In a plain run, a
  * step throws when the run is aborted or it cannot be stored, but then no later step runs, so a
  * handler cannot compensate for either.
  */
 export class StepStore {
   /** Whether new steps go to records. */
   isRecording: boolean;
-  /** Until a wait or `attempts`: history alone must not change what a handler of 0.2.0 sees. */
+  /** Until a wait or `attempts`: history alone must not change which errors a handler sees. */
   isPlain = true;
   /** Why a step of a plain run could not be stored. */
   refusal: unknown;
@@ -84,7 +84,7 @@ export class StepStore {
     return this.#save((saved) => storable("checkpoint", value, () => ({ ...saved, [key]: value })));
   }
 
-  /** Changes the checkpoint, unless that is full and the engine has records. */
+  /** Changes the checkpoint, unless that is full. */
   async #save(change: (saved: Record<string, Json>) => Json): Promise<boolean> {
     try {
       await this.#writer.persist(() => this.#job.save(change(this.saved())));
@@ -92,7 +92,7 @@ export class StepStore {
     } catch (error) {
       if (!(error instanceof Unstorable)) this.refusal ??= error;
       const isFull = error instanceof Unstorable && error.code === "TOO_LARGE";
-      if (!isFull || !this.#holder.hasWorkflows) throw error;
+      if (!isFull) throw error;
       this.startRecording();
       return false;
     }

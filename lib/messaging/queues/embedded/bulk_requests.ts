@@ -30,13 +30,9 @@ export async function changeJobs(
     });
   };
   if (state === undefined) return await propose({});
-  if (state === "ready" || (state === "waiting" && catalog.hasWorkflows())) {
-    return await propose({ state });
-  }
+  if (state === "ready" || state === "waiting") return await propose({ state });
   await term.confirm();
   const queue = orThrow(catalog.queue(fields.queue));
-  // No job can be waiting, and version 0.2.0 does not know that state.
-  if (state === "waiting") return { count: 0, remaining: 0 };
   const { jobs } = queue;
   const polls = term.pollsOf(queue);
   if (state === "queued") polls.selections++;

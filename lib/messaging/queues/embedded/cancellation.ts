@@ -1,14 +1,8 @@
 /** Cancels jobs, and lets those with a failed step compensate. @module */
-import { ClusterError, sleep } from "../../../base/core/mod.ts";
+import { sleep } from "../../../base/core/mod.ts";
 import { CommandError } from "../../../cluster/state/store/mod.ts";
 import { BATCH_JOBS, type QueueRequest } from "../protocol/mod.ts";
-import {
-  type Catalog,
-  COMPENSATION_GATE,
-  isActive,
-  isFinished,
-  type JobRecord,
-} from "../table/mod.ts";
+import { type Catalog, isActive, isFinished, type JobRecord } from "../table/mod.ts";
 import type { MasterTerm } from "./master_term.ts";
 import { stepPage } from "./views.ts";
 
@@ -17,10 +11,7 @@ const INSPECTED_JOBS = 5_000;
 /** Bytes of their records, likewise. */
 const INSPECTED_BYTES = 1_024 * 1_024;
 
-/**
- * Cancels the job with that id of its own. The gate ends rollback, so it is passed only if the job
- * or a descendant would otherwise miss its compensation.
- */
+/** Cancels the job with that id of its own, and its descendants. */
 export async function cancel(
   term: MasterTerm,
   { op: _, ...fields }: QueueRequest<"cancel">,
@@ -33,7 +24,6 @@ export async function cancel(
     return job instanceof CommandError ? undefined : job;
   };
   const job = find();
-  // Version 0.2.0 ignores `kill`. Only a workflow tells the difference, and it has none.
   if (job?.flow === undefined || fields.kill || isFinished(job)) {
     return await term.propose("cancel", fields, principal);
   }
@@ -60,10 +50,8 @@ export async function cancel(
     bytes += each.flow.recordBytes;
     if (hasFailedStep(catalog, each)) failed.push(serial);
   }
-  if (failed.length > 0 && await passGate(term)) {
-    while (failed.length > 0) {
-      await term.propose("promote", { queue: fields.queue, serials: failed.splice(0, BATCH_JOBS) });
-    }
+  while (failed.length > 0) {
+    await term.propose("promote", { queue: fields.queue, serials: failed.splice(0, BATCH_JOBS) });
   }
   return await term.propose("cancel", fields, principal);
 }
@@ -77,16 +65,4 @@ function hasFailedStep(catalog: Catalog, job: JobRecord): boolean {
     if ("name" in record) failing["error" in record ? "add" : "delete"](record.name);
   }
   return failing.size > 0;
-}
-
-/** While a replica is older, jobs are cancelled as that version does it. */
-async function passGate({ context: { log } }: MasterTerm): Promise<boolean> {
-  try {
-    log.checkKnown(COMPENSATION_GATE);
-  } catch (error) {
-    if (error instanceof ClusterError && error.code === "NOT_READY") return false;
-    throw error;
-  }
-  await log.enable(COMPENSATION_GATE);
-  return true;
 }

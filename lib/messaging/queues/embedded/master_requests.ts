@@ -2,7 +2,6 @@ import { ClusterError, listing, type Millis, sleep, utf8Bytes } from "../../../b
 import { heldError } from "../../../cluster/state/mod.ts";
 import {
   checkPublication,
-  DEFAULT_QUEUE_OPTIONS,
   JOB_BATCH_BYTES,
   type JobInfo,
   MAX_QUEUES,
@@ -14,18 +13,15 @@ import {
   storesWorkflows,
 } from "../protocol/mod.ts";
 import {
-  checkOptions,
   consumerNotFound,
-  DEQUEUE_GATE,
   isActive,
   logJobs,
   payloadText,
   type PlainOp,
-  QUEUE_TABLE,
-  REPLIES_GATE,
   type StoredQueue,
   type Taken,
   tokenOf,
+  WORKFLOWS_GATE,
 } from "../table/mod.ts";
 import { timetableOf } from "../timetable.ts";
 import { changeJobs } from "./bulk_requests.ts";
@@ -34,7 +30,7 @@ import { SMALL_BYTES } from "./history_space.ts";
 import { findJob, prepareLookups, withJobIds } from "./job_lookup.ts";
 import type { PollBounds } from "./long_polls.ts";
 import type { MasterTerm } from "./master_term.ts";
-import { enableOnePhase, fenceQueue } from "./one_phase.ts";
+import { fenceQueue, prepareOnePhase } from "./one_phase.ts";
 import { putAll, putEach } from "./puts.ts";
 import { timelineOf } from "./timeline.ts";
 import {
@@ -46,7 +42,7 @@ import {
   scheduleInfo,
   stepPage,
 } from "./views.ts";
-import { admitSettlements, enableWorkflows, record, rerun, spawn } from "./workflow_requests.ts";
+import { aliasesOfParked, record, rerun, spawn } from "./workflow_requests.ts";
 
 /** The part of a caller's time that a poll leaves for its reply. */
 const REPLY_MS = 500;
@@ -78,8 +74,8 @@ export async function executeOnMaster(
   }
   const lookups = prepareLookups(term, request);
   if (lookups !== undefined) await lookups;
-  if (!catalog.hasWorkflows() && !isBatchOfDeliveries(request) && storesWorkflows(request)) {
-    await enableWorkflows(term, request, principal);
+  if (!catalog.hasWorkflows() && storesWorkflows(request)) {
+    await term.context.log.enable(WORKFLOWS_GATE);
   }
   if (isView(request)) {
     await term.confirm();
@@ -91,10 +87,9 @@ export async function executeOnMaster(
     case "take":
       return await take(term, request, caller);
     case "settle": {
-      if (!storesWorkflows(request)) return await proposeRequest(term, request, principal);
-      const { fields, refused } = await admitSettlements(term, request, principal);
-      const reply = await term.propose("settle", { queue: request.queue, ...fields }, principal);
-      return { refused: { ...(reply as QueueReply<"settle">).refused, ...refused } };
+      const { queue, settle } = request;
+      const aliases = aliasesOfParked(catalog, request, principal);
+      return await term.propose("settle", { queue, settle, ...aliases }, principal);
     }
     case "record":
       return await record(term, request, principal);
@@ -116,7 +111,6 @@ export async function executeOnMaster(
     case "complete": {
       const { queue, token, result, error, then } = request;
       const done = [{ queue, token, ...error === undefined ? { result } : { error } }];
-      if (error !== undefined) await term.context.log.enable(REPLIES_GATE);
       const { jobs, characters } = logJobs(then.jobs ?? [], caller);
       // One job may always replace another, so that a pipeline drains when the disk is nearly full.
       if (jobs.length > 1) space.checkRoom(characters);
@@ -132,8 +126,7 @@ export async function executeOnMaster(
     case "alter":
     case "pause":
     case "resume":
-      if ("options" in request && request.options?.replies) await enableReplies(term, request);
-      if ("options" in request && request.options?.onePhase) await enableOnePhase(term, request);
+      if ("options" in request && request.options?.onePhase) await prepareOnePhase(term, request);
       await proposeRequest(term, request, principal);
       return describeQueue(term, orThrow(catalog.queue(request.queue)));
     case "delete":
@@ -206,28 +199,8 @@ async function executeWhileHeld(
   return reply;
 }
 
-/**
- * Enables the feature gate for replies. The request is validated first, because the cluster cannot
- * be rolled back to an older version afterwards.
- */
-async function enableReplies(
-  term: MasterTerm,
-  { op, queue, options }: QueueRequest<"create" | "alter">,
-): Promise<void> {
-  await term.confirm();
-  if (op === "alter") orThrow(term.catalog.queue(queue));
-  const stored = term.catalog.queues.get(queue)?.record.options ?? DEFAULT_QUEUE_OPTIONS;
-  orThrow(checkOptions({ ...stored, ...options }));
-  await term.context.log.enable(REPLIES_GATE);
-}
-
 function isView(request: QueueRequest): request is QueueRequest<typeof VIEWS[number]> {
   return VIEWS.some((op) => op === request.op);
-}
-
-/** Whether the parts of a request are refused one by one. */
-function isBatchOfDeliveries({ op }: QueueRequest): boolean {
-  return op === "take" || op === "settle" || op === "record";
 }
 
 /** Describes a queue as the master sees it now. */
@@ -238,14 +211,10 @@ export function describeQueue(term: MasterTerm, queue: StoredQueue): QueueInfo {
   return problem === undefined ? info : { ...info, problem };
 }
 
-/** The first queue command ends rollback to older versions: only a valid `create` may be that. */
+/** From the first queue command on, every master runs housekeeping: only `create` may be that. */
 async function checkFirstUse(term: MasterTerm, request: QueueRequest): Promise<void> {
   await term.confirm();
-  // Reads skip the version check, which fails as long as any replica is down.
-  if (!isView(request)) term.context.log.checkKnown(QUEUE_TABLE);
-  if (request.op === "create") {
-    return void orThrow(checkOptions({ ...DEFAULT_QUEUE_OPTIONS, ...request.options }));
-  }
+  if (request.op === "create") return;
   if (request.op === "schedule-set") orThrow(term.catalog.queue(request.options.queue));
   else if ("queue" in request) orThrow(term.catalog.queue(request.queue));
   else if ("name" in request) orThrow(term.catalog.schedule(request.name));
@@ -302,7 +271,7 @@ function checkRoomForCheckpoint(
 
 function proposeRequest(
   term: MasterTerm,
-  { op, ...fields }: QueueRequest<PlainOp | "settle">,
+  { op, ...fields }: QueueRequest<PlainOp>,
   principal: string | undefined,
 ): Promise<unknown> {
   const proposal = term.propose(op, fields, principal);
@@ -369,15 +338,10 @@ async function take(
   const queue = orThrow(catalog.queue(request.queue));
   const { runTimeoutMs } = queue.record.options;
   const consumer = queue.deliveries.consumer(request.consumer, caller.principal);
-  // An older member would run the job, and drop its reply.
-  const dropsReplies = () =>
-    queue.record.options.replies && consumer?.service && !term.context.deliversReplies(member);
-  const mayTake = () =>
-    term.serviceObjection(queue, consumer?.service) === undefined && !dropsReplies();
+  const mayTake = () => term.serviceObjection(queue, consumer?.service) === undefined;
   const max = mayTake() ? request.max : 0;
   if (consumer !== undefined) term.oldConsumers[readsRecords ? "delete" : "add"](consumer);
   const polls = term.pollsOf(queue);
-  if (job !== undefined) await term.context.log.enable(DEQUEUE_GATE);
   if (settle.length > 0 || consumer === undefined || job !== undefined) polls.claimed += max;
   else {
     const bounds = boundsOf(term, request.waitMs, caller);
@@ -393,9 +357,6 @@ async function take(
     }
   }
   try {
-    const admitted = storesWorkflows(request)
-      ? await admitSettlements(term, request, caller.principal)
-      : undefined;
     // The right may have been revoked during the wait.
     const isAllowed = mayTake();
     const fields = {
@@ -404,7 +365,7 @@ async function take(
       cursor,
       max: isAllowed && (polls.selections === 0 || job !== undefined) ? max : 0,
       settle,
-      ...admitted?.fields,
+      ...aliasesOfParked(catalog, request, caller.principal),
       ...readsRecords && { workflows: true },
       ...member !== undefined && { member },
       ...job !== undefined && { job },
@@ -417,7 +378,7 @@ async function take(
       jobs: deliveriesOf(catalog, queue, taken),
       cursor: taken.cursor,
       runTimeoutMs: queue.record.options.runTimeoutMs,
-      refused: admitted ? { ...taken.refused, ...admitted.refused } : taken.refused,
+      refused: taken.refused,
     };
   } finally {
     polls.claimed -= max;

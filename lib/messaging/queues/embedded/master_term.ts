@@ -37,8 +37,6 @@ export interface EngineContext {
   readonly hold: Hold;
   /** Whether a principal has a right at this moment. */
   readonly allows: (principal: string, need: Need) => boolean;
-  /** Whether the member of that name knows the option `replies`. */
-  readonly deliversReplies: (member: string | undefined) => boolean;
   /** Whether some member confirms that a principal may enqueue there. */
   readonly mayEnqueue: (principal: string, queue: string) => Promise<boolean>;
   /** Reaches a resource through the members that have it. */

@@ -8,17 +8,17 @@
  * | the master's memory for one term             | `master_term.ts`                     |
  * | requests on the master, and their replies    | `master_requests.ts`, `views.ts`     |
  * | puts, alone and in batches                   | `puts.ts`                            |
- * | records, children and reruns; their gate     | `workflow_requests.ts`               |
+ * | records, children and reruns                 | `workflow_requests.ts`               |
  * | jobs by their producers' ids                 | `job_lookup.ts`                      |
  * | those ids from before the table indexed them | `unindexed_ids.ts`                   |
- * | cancelling, and the gate of compensation     | `cancellation.ts`                    |
+ * | cancelling, and compensation                 | `cancellation.ts`                    |
  * | retrying, moving and purging in batches      | `bulk_requests.ts`                   |
  * | what happened to a job, and why it waits     | `timeline.ts`                        |
  * | dropping history when space is short         | `history_space.ts`                   |
  * | room for the commands in flight              | `admission.ts`                       |
  * | takes and result requests that wait          | `long_polls.ts`                      |
  * | commands that time makes due                 | `housekeeping.ts`                    |
- * | one-phase jobs in doubt; their gate          | `one_phase.ts`                       |
+ * | one-phase jobs in doubt                      | `one_phase.ts`                       |
  * | the consumers' leases                        | `consumer_leases.ts`                 |
  * | the median of the voters' clocks             | `cluster_time.ts`, `voter_clocks.ts` |
  *

@@ -11,7 +11,6 @@ import {
   checkOptions,
   isFinished,
   type JobRecord,
-  ONE_PHASE_GATE,
   type QueueRecord,
   type StoredQueue,
   tokenOf,
@@ -29,12 +28,12 @@ const POLL_MS = 20;
 /** The time between two deletions of old markers. */
 const PRUNE_MS = 600_000;
 
-/** Sets up the database that a request names in `onePhase`. Only a valid one passes the gate. */
-export async function enableOnePhase(
+/** Sets up the database that a request names in `onePhase`. */
+export async function prepareOnePhase(
   term: MasterTerm,
   { op, queue, options = {} }: QueueRequest<"create" | "alter">,
 ): Promise<void> {
-  const { catalog, context: { log, database } } = term;
+  const { catalog, context: { database } } = term;
   const { onePhase } = options;
   if (!onePhase) return;
   await term.confirm();
@@ -50,14 +49,12 @@ export async function enableOnePhase(
     );
   }
   orThrow(checkOptions({ ...stored ?? DEFAULT_QUEUE_OPTIONS, ...options }));
-  log.checkKnown(ONE_PHASE_GATE);
   await database(onePhase).committed({ jobs: [] }).catch((error) => {
     throw new ClusterError(
       "BAD_REQUEST",
       `Queue "${queue}" cannot commit in one phase: ${messageOf(error)}`,
     );
   });
-  await log.enable(ONE_PHASE_GATE);
 }
 
 /**

@@ -7,99 +7,35 @@ import {
 } from "../../../base/core/mod.ts";
 import { CommandError } from "../../../cluster/state/store/mod.ts";
 import {
-  DEFAULT_QUEUE_OPTIONS,
   type JobPayload,
   type JobWrite,
   type QueueCaller,
   type QueueReply,
   type QueueRequest,
   recordName,
-  type Refusals,
-  type Settlement,
 } from "../protocol/mod.ts";
 import {
   type Aliases,
   basisOf,
   type Catalog,
-  checkOptions,
-  checkRerun,
-  checkSignal,
   isTooLargeToStore,
   type JobRecord,
   logJobs,
   type QueueCommands,
-  WORKFLOWS_GATE,
 } from "../table/mod.ts";
 import { SMALL_BYTES } from "./history_space.ts";
 import { findJob, withJobIds } from "./job_lookup.ts";
 import type { MasterTerm } from "./master_term.ts";
 import { orThrow, read, stepPage } from "./views.ts";
 
-/**
- * Passes the gate for a request. That ends rollback, so a request that is plainly wrong does not.
- *
- * @throws {ClusterError} `NOT_READY`, naming the replicas that are too old, or the request's error.
- */
-export async function enableWorkflows(
-  term: MasterTerm,
-  request: QueueRequest,
+/** The ids that the jobs which a request parks still need in the index. */
+export function aliasesOfParked(
+  catalog: Catalog,
+  { queue, settle = [] }: QueueRequest<"take" | "settle">,
   principal: string | undefined,
-): Promise<void> {
-  const { catalog, context: { log } } = term;
-  await term.confirm();
-  if (request.op === "create") {
-    orThrow(checkOptions({ ...DEFAULT_QUEUE_OPTIONS, ...request.options }));
-  } else if ("queue" in request) {
-    const queue = orThrow(catalog.queue(request.queue));
-    if ("token" in request) orThrow(queue.deliveries.held(request.token, principal));
-    if ("id" in request) {
-      const job = findJob(term, queue, request.id);
-      if (request.op === "signal") orThrow(checkSignal(job, request.id));
-      if (request.op === "rerun") {
-        orThrow(checkRerun(queue, job, catalog));
-        planRerun(catalog, job, request.from);
-      }
-    }
-  }
-  log.checkKnown(WORKFLOWS_GATE);
-  await log.enable(WORKFLOWS_GATE);
-}
-
-/** Passes the gate for parts of a batch. Returns why they are refused if a replica is too old. */
-async function enableOrRefuse(
-  term: MasterTerm,
-  request: QueueRequest,
-  principal: string | undefined,
-): Promise<ErrorData | undefined> {
-  try {
-    if (!term.catalog.hasWorkflows()) await enableWorkflows(term, request, principal);
-    return undefined;
-  } catch (error) {
-    if (error instanceof ClusterError && error.code === "NOT_READY") return error.toJSON();
-    throw error;
-  }
-}
-
-/** Splits settlements into the fields of their command, and the parks that are refused already. */
-export async function admitSettlements(
-  term: MasterTerm,
-  request: QueueRequest<"take" | "settle">,
-  principal: string | undefined,
-): Promise<{ fields: Aliases & { settle: Settlement[] }; refused: Refusals }> {
-  const { queue, settle = [] } = request;
-  const parked = settle.flatMap(({ action, token }) => action === "park" ? [token] : []);
-  if (parked.length === 0) return { fields: { settle }, refused: {} };
-  const error = await enableOrRefuse(term, request, principal);
-  if (error === undefined) {
-    return {
-      fields: { settle, ...aliasesOf(term.catalog, queue, parked, principal) },
-      refused: {},
-    };
-  }
-  return {
-    fields: { settle: settle.filter(({ action }) => action !== "park") },
-    refused: Object.fromEntries(parked.map((token) => [token, error])),
-  };
+): Aliases {
+  const parked = settle.filter(({ action }) => action === "park").map(({ token }) => token);
+  return aliasesOf(catalog, queue, parked, principal);
 }
 
 /** A job from before the gate has its producer's id only in its payload, which no command reads. */
@@ -127,13 +63,9 @@ export async function record(
   principal: string | undefined,
 ): Promise<QueueReply<"record">> {
   const { queue } = request;
-  if (request.writes.length === 0) return { refused: {} };
-  const unready = term.catalog.hasWorkflows()
-    ? undefined
-    : await enableOrRefuse(term, request, principal);
   const refusals: [string, ErrorData][] = [];
   const writes = request.writes.filter((write) => {
-    const error = unready ?? refusalOf(term, queue, write, principal);
+    const error = refusalOf(term, queue, write, principal);
     if (error !== undefined) refusals.push([write.token, error]);
     return error === undefined;
   });

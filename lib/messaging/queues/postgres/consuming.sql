@@ -479,7 +479,7 @@ begin
     from jobs where consumer = _c.id and delivery > _cursor order by delivery limit _max
   ) held where total <= 524288 or total = bytes;
   if _recorded is not null then
-    -- An earlier take could read them, and this one came through a node of 0.2.0. Closing costs the jobs nothing.
+    -- An earlier take of this consumer could read them, and this one cannot. Closing costs the jobs nothing.
     if not _reads_records then
       perform refuse('LEASE_NOT_FOUND', format('Consumer %s holds jobs whose records it can no longer read', _c.name));
     end if;

@@ -1,5 +1,4 @@
--- Executes one operation. _lines holds job payloads, one on each line. The reply is JSON. Nodes of
--- 0.2.0 call this directly.
+-- Executes one operation. _lines holds job payloads, one on each line. The reply is JSON.
 --
 -- A queue goes from empty to millions of rows faster than statistics follow, so the settings hold
 -- the planner to index scans. They end with the call, which suits transaction pooling.
@@ -27,7 +26,6 @@ begin
   when 'steps' then return concat('{', step_page(with_entries(find_job(find_queue(_r->>'queue'), _r->>'id')),
     coalesce((_r->>'from')::bigint, 0), 524288, 1), '}');
   when 'timeline' then return timeline(_r);
-  when 'uses-workflows' then return to_json(uses_workflows());
   when 'open' then return open_consumer(_r);
   when 'close' then return close_consumer(_r);
   when 'job' then return describe_job(find_job(find_queue(_r->>'queue'), _r->>'id'));

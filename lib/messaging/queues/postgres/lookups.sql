@@ -10,7 +10,7 @@ begin
   return (select version > 1 from meta);
 end $$;
 
--- From now on, nodes of 0.2.0 refuse the schema.
+-- From now on, takes also look for records and groups, which plain queues need not pay for.
 create function mark_workflows() returns void language plpgsql as $$
 begin
   if not uses_workflows() then update meta set version = 2 where version = 1; end if;

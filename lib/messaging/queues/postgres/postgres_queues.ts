@@ -24,7 +24,6 @@ import {
   type QueueRequest,
   REQUEST_WINDOW_MS,
   type ScheduleInfo,
-  storesWorkflows,
   waitOf,
 } from "../protocol/mod.ts";
 import { notHeld, queueNotFound, scheduleNotFound } from "../table/mod.ts";
@@ -195,8 +194,6 @@ export class PostgresQueues implements ExternalEngine {
     if (!hold.isOver && !caller.isResuming) {
       await hold.check("Queues in PostgreSQL are unavailable");
     }
-    const unready = storesWorkflows(request) && await this.#checkMembers();
-    if (unready) return await this.#withoutWorkflows(request, attempt, unready);
     switch (request.op) {
       case "put":
         return await this.#puts.attempt(request, attempt);
@@ -319,36 +316,6 @@ export class PostgresQueues implements ExternalEngine {
       default:
         return await call();
     }
-  }
-
-  /** The first use of workflows would lock an older member out once it connects again. */
-  async #checkMembers(): Promise<ClusterError | undefined> {
-    const older = this.#context.olderMember();
-    if (older === undefined || await this.#database.call("uses-workflows")) return undefined;
-    return new ClusterError(
-      "NOT_READY",
-      `Workflows, history and groups need every member to be upgraded, and ${older} is not`,
-      { details: { missing: [older] } },
-    );
-  }
-
-  /** Refuses a request, or in a batch only the parts that need workflows. */
-  async #withoutWorkflows(
-    request: QueueRequest,
-    attempt: Attempt,
-    error: ClusterError,
-  ): Promise<unknown> {
-    const refuse = (parts: { token: string }[] = []): object =>
-      Object.fromEntries(parts.map(({ token }) => [token, error.toJSON()]));
-    if (request.op === "record") return { refused: refuse(request.writes) };
-    if (request.op !== "take" && request.op !== "settle") throw error;
-    const { parks, settle = [] } = Object.groupBy(
-      request.settle ?? [],
-      ({ action }) => action === "park" ? "parks" : "settle",
-    );
-    const rest = { ...attempt, waitMs: () => 0 };
-    const reply = await this.#executeOnce({ ...request, settle }, rest) as QueueReply<"settle">;
-    return { ...reply, refused: { ...reply.refused, ...refuse(parks) } };
   }
 
   async #publish(

@@ -215,7 +215,7 @@ begin
   return ltrim(_ids[1], '=');
 end $$;
 
--- The signature of 0.2.0. Changing it would drop its grants, and an overload would make them ambiguous.
+-- enqueue_job without groups. Changing its signature would drop its grants, and an overload would make them ambiguous.
 create function enqueue(
   queue text, body jsonb, id text = null, key text = null, priority int = 0, delay interval = null,
   run_at timestamptz = null, ttl interval = null, notify boolean = true

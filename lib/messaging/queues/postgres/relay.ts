@@ -25,7 +25,7 @@ const REST_MS = 250;
 /** The operations that need no right to operate, and the engine's own steps for them. */
 const UNPRIVILEGED: ReadonlySet<unknown> = new Set([
   ...queueOpsWhere(({ rights }) => !rights.includes("operate") && !rights.includes("admin")),
-  ...["now", "notify", "bindings", "ended", "queue-names", "uses-workflows"],
+  ...["now", "notify", "bindings", "ended", "queue-names"],
 ]);
 
 /** Has another member execute this one's operations while it cannot reach the database. */

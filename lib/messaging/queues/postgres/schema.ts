@@ -1,3 +1,4 @@
+/** Creates the queue schema, and migrates the one of any earlier release. @module */
 import { ClusterError, messageOf, type SqlConnection } from "../../../base/core/mod.ts";
 import administration from "./administration.sql" with { type: "text" };
 import consuming from "./consuming.sql" with { type: "text" };
@@ -20,9 +21,9 @@ const VERSION = 1;
 /** The version of a schema that has stored something of workflows, history or groups. */
 const WORKFLOWS_VERSION = 2;
 /**
- * Rises with each release that changes a function; 0.2.0 has revision 0. A node replaces the
- * functions of a lower revision and uses those of a higher one, so they must go on serving older
- * nodes. To change a function's signature, first drop the old one with `if exists`, and give new
+ * Rises with each release that changes what a function does. A node replaces the functions of a
+ * lower revision and uses those of a higher one, so they must go on serving the previous release.
+ * To change a function's signature, first drop the old one with `if exists`, and give new
  * parameters defaults: a call in flight still runs the old callers.
  */
 const REVISION = 4;
@@ -100,9 +101,10 @@ perform set_config('search_path', _path, true);
 end $schema$;`;
 
 /**
- * Changes to the tables of 0.2.0, which nodes can work without. Each is a transaction of its own
- * that soon gives up, because all queue operations wait while it waits for its table. None waits
- * for `meta`, which comes first so that the attempts cost nothing while `pg_dump` locks all tables.
+ * Changes to the tables of revision 0, which nodes can work without. Each is a transaction of its
+ * own that soon gives up, because all queue operations wait while it waits for its table. None
+ * waits for `meta`, which comes first so that the attempts cost nothing while `pg_dump` locks all
+ * tables.
  */
 const ALTERATIONS = ["meta", "changed_keys", "counters", "arrivals"].map((table) =>
   `do $$ begin

@@ -161,8 +161,7 @@ export const QUEUE_OPERATIONS = {
     request: object({ queue, jobs: batch(job({ body })) }, {
       requestId: id,
       // Every job is enqueued or refused as if it came alone: `refused` has the errors by index.
-      // Without jobs, it fails unless all members can do that, and `withIds` says whether jobs
-      // with an `id` should be sent that way.
+      // Without jobs, it only asks for `withIds`: whether jobs with an `id` may go that way.
       each: boolean,
       // Each job's own trace context, which a member that traces adds.
       traceparents: batch(nullable(traceparent)),
@@ -298,7 +297,7 @@ export const QUEUE_OPERATIONS = {
   open: operation({
     description: "Opens a consumer. With `service`, it ends when the queue's `to` changes.",
     request: object({ queue }, { service }),
-    reply: reply<{ consumer: string; leaseMs: Millis; workflows?: true }>(
+    reply: reply<{ consumer: string; leaseMs: Millis; workflows: true }>(
       "`{consumer, leaseMs, workflows}`",
     ),
     rights: ["consume"],
@@ -307,7 +306,7 @@ export const QUEUE_OPERATIONS = {
   heartbeat: operation({
     description: "Renews a consumer's lease.",
     request: object({ queue, consumer: id }),
-    reply: reply<{ cancelled: string[]; workflows?: true }>("`{cancelled: [token], workflows}`"),
+    reply: reply<{ cancelled: string[]; workflows: true }>("`{cancelled: [token], workflows}`"),
     rights: ["consume"],
     http: "POST /queues/:queue/heartbeat",
     urgent: true,

@@ -36,7 +36,7 @@ export const DEFAULT_QUEUE_OPTIONS: Readonly<QueueOptions> = {
 };
 
 /** The options that a queue has only once they were given. Absent, they count as `null`. */
-export const WORKFLOW_OPTIONS: readonly (keyof QueueOptions)[] = [
+const WORKFLOW_OPTIONS: readonly (keyof QueueOptions)[] = [
   "historyMs",
   "historyBytes",
   "groupConcurrency",
@@ -123,7 +123,7 @@ export function isUrgent({ op }: QueueRequest): boolean {
   return QUEUE_OPERATIONS[op].urgent === true;
 }
 
-/** Whether a job has an option that version 0.2.0 cannot store. */
+/** Whether a job has an option that needs the indexes of workflows. */
 export function hasWorkflowOptions({ group, reuseId }: JobOptions): boolean {
   return group !== undefined || reuseId === true;
 }

@@ -120,7 +120,7 @@ export interface JobAttempt {
   outcome: "done" | "fail" | "dead" | "release" | "crash" | "lose" | "park";
   /** The consumer's id. */
   consumer: string;
-  /** The member that the consumer used, unless its library has no workflows. */
+  /** The member that the consumer used, if its take had `workflows`. */
   member?: string;
   /** The error, with its stack and causes. */
   error?: string;

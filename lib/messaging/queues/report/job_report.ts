@@ -1,4 +1,4 @@
-import { ClusterError, isoTime, type Millis } from "../../../base/core/mod.ts";
+import { isoTime, type Millis } from "../../../base/core/mod.ts";
 import type { JobInfo, JobObstacle, JobTimeline, StepRecord } from "../protocol/mod.ts";
 import {
   childrenOf,
@@ -48,17 +48,11 @@ export interface JobSource {
 /** Reads a job's report. The three reads are not atomic, so it may lag behind a running job. */
 export async function readJobReport(source: JobSource, id: string): Promise<JobReport> {
   const job = await source.job(id);
-  const found = await source.timeline(job.id).catch((error) => {
-    // Members of 0.2.0 do not know the operation.
-    const code = error instanceof ClusterError && error.code;
-    if (code !== "BAD_REQUEST" && code !== "NOT_SUPPORTED") throw error;
-    return undefined;
-  });
-  const timeline = found ?? { id: job.id, attempts: [], log: [], signals: [], waits: [] };
-  const steps = found ? await source.steps(job.id) : [];
+  const timeline = await source.timeline(job.id);
+  const steps = await source.steps(job.id);
   const records = new Map(steps.map((record) => [record.index, record]));
   const waits = timeline.waits.flatMap((index) => records.get(index) ?? []);
-  const why = found && whyOf(job, timeline.obstacle, waits, records);
+  const why = whyOf(job, timeline.obstacle, waits, records);
   return {
     ...job,
     ...timeline,

@@ -234,7 +234,7 @@ export class Catalog implements QueueContext {
       return new CommandError("OVERLOADED", "Too many publish requests a minute: use batches");
     }
     const jobs = command.jobs.flatMap((job, at) => {
-      // All copies share one string. Entries of version 0.2.0 may make gigabytes of them.
+      // All copies share one string, because the table does not limit their total size.
       const payload = payloadText(job);
       return bound[at]?.map((queue) => ({ ...job, payload, queue })) ?? [];
     });

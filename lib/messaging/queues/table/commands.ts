@@ -94,7 +94,7 @@ export function logJobs(
 
 /** Job operations that commit together, also as part of another table's command. */
 export interface JobChanges {
-  /** Deliveries to mark done, or dead if they have an `error`, which needs `REPLIES_GATE`. */
+  /** Deliveries to mark done, or dead if they have an `error`. */
   readonly done?: readonly (OnBehalf & {
     queue: string;
     token: string;
@@ -141,7 +141,7 @@ export type QueueCommands = { [Op in PlainOp]: Arguments<Op> } & {
   put: { queue: string; jobs: LoggedJob[]; requestId?: string | undefined };
   /** Each job goes to the queues that are bound to the topic at its position. */
   publish: { topics: string[]; jobs: LoggedJob[]; requestId?: string | undefined };
-  /** Makes these jobs, of the queue or of any family, workflows. Needs `COMPENSATION_GATE`. */
+  /** Makes these jobs, of the queue or of any family, workflows. */
   promote: { queue: string; serials: number[] };
   retry: Selection;
   move: Selection & { to: string };

@@ -249,7 +249,7 @@ function deleteQueue(queue: StoredQueue, command: Stamped<"delete">, catalog: Ca
   return { count };
 }
 
-/** Version 0.2.0 does not count the checkpoint. */
+/** The bytes that count against the limit of the target queue: all but the checkpoint. */
 function movedBytes(job: JobRecord): number {
   return totalBytes(job) - (job.history?.checkpointBytes ?? 0);
 }

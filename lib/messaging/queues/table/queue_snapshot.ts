@@ -54,7 +54,7 @@ export function captureCatalog(type: string, catalog: Catalog): SnapshotSection 
       count += captured.count;
     }
   };
-  // An unused table writes nothing, so that older versions can read the snapshot.
+  // An unused table writes nothing.
   if (catalog.record.epochs.length === 0) return { type, count, items: [] };
   add({ kind: "catalog", record: { ...catalog.record }, lastExpiry: catalog.requests.lastExpiry });
   addRows();

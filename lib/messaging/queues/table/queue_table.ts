@@ -40,22 +40,14 @@ export const QUEUE_TABLE: TableKind = {
 };
 
 /**
- * Guards workflows, history and groups: their commands, their fields in released commands, and the
- * rows that they add to snapshots. From then on, the ids that producers give to jobs are indexed.
+ * Marks the log before the first command that stores something of workflows, history or groups.
+ * From there on, the table indexes the ids that producers give to jobs. That takes two more rows
+ * for each such job, which a cluster with only plain queues saves.
  */
 export const WORKFLOWS_GATE: TableKind = featureGate("workflows");
 
-/** Guards the command `promote`, which lets a job with a failed step compensate. */
+/** Guards the application fields that came with it. */
 export const COMPENSATION_GATE: TableKind = featureGate("compensation");
-
-/** Guards the option `onePhase`, and the commands and snapshot fields that follow from it. */
-export const ONE_PHASE_GATE: TableKind = featureGate("onephase");
-
-/** Guards the field `job` of a take, and `by` of a delivery that a transaction marks done. */
-export const DEQUEUE_GATE: TableKind = featureGate("dequeue");
-
-/** Guards the option `replies`, and the field `error` of `complete`. */
-export const REPLIES_GATE: TableKind = featureGate("replies");
 
 /** Queues and schedules in the replicated state. They do not count against the quota of keys. */
 export class QueueTable implements ReplicatedTable {

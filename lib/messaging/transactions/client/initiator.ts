@@ -130,11 +130,9 @@ export class Initiator implements TransactionAccess {
       this.#channel.ask(request, withinMs, traceparent) as Promise<TxReply<Request>>;
     const acknowledged = this.#acknowledged.splice(0, TX_BATCH);
     const begin = { op: "begin", timeoutMs, idempotencyId, acknowledged } as const;
-    // Members of older versions refuse `deferLog`, so the request is repeated without it.
-    const { id, tx: token, finished, deferred: isDeferred } = !deferLog
-      ? await ask(begin)
-      : await ask({ ...begin, deferLog })
-        .catch((error) => error.code === "BAD_REQUEST" ? ask(begin) : Promise.reject(error));
+    const { id, tx: token, finished, deferred: isDeferred } = await ask(
+      deferLog ? { ...begin, deferLog } : begin,
+    );
     if (token === null) return { id, finished, duplicate: true };
     const abort = (error: unknown): Promise<TxOutcome | undefined> =>
       ask({ op: "abort", id, reason: messageOf(error).slice(0, TX_REASON_CHARACTERS) })

@@ -40,7 +40,7 @@ export interface TxRecord {
   readonly key?: string | undefined;
   /** When it began, in milliseconds since 1970. */
   readonly startedAt: Millis;
-  /** When it was committed or resolved. Version 0.2.0 omits it, so no command may depend on it. */
+  /** When it was committed or resolved, if its command said. No command may depend on it. */
   readonly decidedAt?: Millis;
   /** The time that it has to reach a decision. */
   readonly timeoutMs: Millis;

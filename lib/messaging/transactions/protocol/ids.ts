@@ -90,7 +90,7 @@ export function possibleGids(id: string): string[] {
   );
 }
 
-/** The nonce of an enlistment. It carries the program, since older masters accept no new field. */
+/** The nonce of an enlistment. It also carries the name of the participant's program. */
 export function nonceOf(uuid: string, program: string | undefined): string {
   return tailOf(uuid, 12) + (program === undefined ? "" : ` ${program}`);
 }

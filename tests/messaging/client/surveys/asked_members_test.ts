@@ -33,16 +33,6 @@ Deno.test("a survey queries the live members, or the named one in any state", as
   assertEquals(unknown.code, "UNKNOWN_MEMBER");
 });
 
-Deno.test("a member that fails is told apart from one too old to know the question", async () => {
-  const access = accessTo({ ada: "alive", bob: "alive", eve: "alive" });
-  const { answers, silent } = await askMembers(access, undefined, ({ name }) => {
-    if (name === "ada") return Promise.resolve(1);
-    const code = name === "bob" ? "UNKNOWN_SERVICE" : "TIMEOUT";
-    return Promise.reject(new ClusterError(code, "no"));
-  });
-  assertEquals([answers.length, silent.map(({ member }) => member.name)], [1, ["eve"]]);
-});
-
 Deno.test("a survey limits each member's timeout and its own concurrency", async () => {
   const names = Array.from({ length: MEMBERS_ASKED + 6 }, (_, at) => [`n${at}`, "alive"]);
   for (const [timeoutMs, each] of [[ASKED_MS - 1, ASKED_MS - 1], [ASKED_MS + 1, ASKED_MS]]) {

@@ -102,7 +102,7 @@ Deno.test("a member that was started again begins anew", async () => {
   assertEquals([again?.callsPerSecond, again?.cpu, again?.uptimeMs], [10, null, 1_000]);
 });
 
-Deno.test("a member of an earlier version has no numbers, and a silent one has a reason", async () => {
+Deno.test("a silent member has no numbers, but a reason", async () => {
   const numbers = new ClusterNumbers(new ManualClock());
   const view = await numbers.look(accessTo({
     1: answer(10, 1, 0, [
@@ -110,7 +110,7 @@ Deno.test("a member of an earlier version has no numbers, and a silent one has a
       ["muster_applied_index", 90],
       ["muster_follower_lag_entries", 3, { name: "n4" }],
     ]),
-    2: new ClusterError("UNKNOWN_SERVICE", "no such service"),
+    2: new ClusterError("UNREACHABLE", "it is down"),
     3: new ClusterError("TIMEOUT", "it took too long"),
     4: answer(10, 0, 0, [["muster_applied_index", 87]]),
     5: answer(10, 0, 0),
@@ -118,7 +118,7 @@ Deno.test("a member of an earlier version has no numbers, and a silent one has a
   }));
   assertEquals(view.members.map(({ error }) => error), [
     null,
-    null,
+    "it is down",
     "it took too long",
     null,
     null,

@@ -18,17 +18,8 @@ async function puts(engine: ScriptedEngine): Promise<string[]> {
 const putAll = ({ queue }: ScriptedEngine, ...bodies: (number | string)[]) =>
   bodies.map((body) => later(queue.put(body)));
 
-/** An engine that has told its client that it takes batches. */
-async function batching(withIds = true): Promise<ScriptedEngine> {
-  const engine = new ScriptedEngine();
-  putAll(engine, 1, 2);
-  assertEquals((await engine.answer("put", { withIds }))["jobs"], []);
-  assertEquals(await puts(engine), ["[1,2]"]);
-  return engine;
-}
-
 Deno.test("the puts of one turn share a request, and each gets its own reply", async () => {
-  const engine = await batching();
+  const engine = new ScriptedEngine();
   const replies = putAll(engine, 1, 2, 3);
   await engine.answer("put", { jobs: ["a", "c"], refused: { 1: { code: "QUEUE_FULL" } } });
   assertEquals(await Promise.all(replies.map(outcomeOf)), ["a", "QUEUE_FULL", "c"]);
@@ -38,7 +29,7 @@ Deno.test("the puts of one turn share a request, and each gets its own reply", a
 });
 
 Deno.test("a batch ends at another queue, another request, or its limits", async () => {
-  const engine = await batching();
+  const engine = new ScriptedEngine();
   putAll(engine, 1, 2);
   later(engine.client.queue("other").put(3));
   putAll(engine, 4, 5);
@@ -53,51 +44,42 @@ Deno.test("a batch ends at another queue, another request, or its limits", async
 });
 
 Deno.test("puts with deduplication ids share a request only if the engine allows it", async () => {
-  for (const withIds of [true, false]) {
-    const engine = await batching(withIds);
+  const cases = [
+    { answer: (probe: Call) => probe.reply({ withIds: true }), first: ["[1,2]"], next: ["[5,6]"] },
+    {
+      answer: (probe: Call) => probe.reply({ withIds: false }),
+      first: ["1", "2"],
+      next: ["5", "6"],
+    },
+    { answer: (probe: Call) => probe.fail("TIMEOUT"), first: ["1", "2"], next: ["[]"] },
+  ];
+  for (const { answer, first, next } of cases) {
+    const engine = new ScriptedEngine();
+    later(engine.queue.put(0, { id: "alone" }));
+    assertEquals(await puts(engine), ["0"]);
     putAll(engine, 1);
     later(engine.queue.put(2, { id: "a" }));
-    assertEquals(await puts(engine), withIds ? ["[1,2]"] : ["1", "2"]);
-  }
-});
-
-Deno.test("without batches, puts go singly in order, and only the first ones wait for a probe", async () => {
-  const refusals = [(probe: Call) => probe.fail("BAD_REQUEST"), (probe: Call) => probe.reply()];
-  for (const refuse of refusals) {
-    const engine = new ScriptedEngine();
-    putAll(engine, 0);
-    assertEquals(await puts(engine), ["0"]);
-    putAll(engine, 1, 2);
     const probe = await engine.next("put");
     putAll(engine, 3, 4);
     await engine.pass(400);
-    assertEquals([probe.request["each"], probe.caller.timeoutMs, engine.ops], [true, 1_000, []]);
-    await refuse(probe);
-    const timeouts = Array.from(engine.calls, ({ caller }) => caller.timeoutMs);
-    assertEquals([timeouts, await puts(engine)], [Array(4).fill(9_600), ["1", "2", "3", "4"]]);
-    await engine.pass(9_999);
-    putAll(engine, 5, 6);
-    assertEquals(await puts(engine), ["5", "6"]);
-    await engine.pass(1);
-    putAll(engine, 7, 8);
-    assertEquals(await puts(engine), ["[]", "7", "8"]);
+    assertEquals([probe.request["jobs"], probe.caller.timeoutMs, engine.ops], [[], 1_000, []]);
+    await answer(probe);
+    assertEquals(
+      new Set(Array.from(engine.calls, ({ caller }) => caller.timeoutMs)),
+      new Set([9_600]),
+    );
+    assertEquals(await puts(engine), [...first, "[3,4]"]);
+    putAll(engine, 5);
+    later(engine.queue.put(6, { id: "b" }));
+    assertEquals(await puts(engine), next);
   }
 });
 
-Deno.test("a batch that an older member refuses is sent singly, unless it may have been stored", async () => {
-  const cases = [
-    ["BAD_REQUEST", {}, "pending", ["1", "2", "3", "4"]],
-    ["BAD_REQUEST", { outcome: "unknown" }, "BAD_REQUEST", ["3", "4"]],
-    ["NO_SPACE", {}, "NO_SPACE", ["[3,4]"]],
-  ] as const;
-  for (const [code, details, outcome, sent] of cases) {
-    const engine = await batching();
-    const replies = putAll(engine, 1, 2);
-    await (await engine.next("put")).fail(code, details);
-    assertEquals(await Promise.all(replies.map(outcomeOf)), [outcome, outcome]);
-    putAll(engine, 3, 4);
-    assertEquals(await puts(engine), [...sent]);
-  }
+Deno.test("the error of a batch is that of each of its puts", async () => {
+  const engine = new ScriptedEngine();
+  const replies = putAll(engine, 1, 2);
+  await (await engine.next("put")).fail("NO_SPACE");
+  assertEquals(await Promise.all(replies.map(outcomeOf)), ["NO_SPACE", "NO_SPACE"]);
 });
 
 Deno.test("a request has its own id, and is retried for at most half the time that ids are kept", async () => {

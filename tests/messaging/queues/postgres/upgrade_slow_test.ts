@@ -1,15 +1,16 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import postgres from "postgres";
 import { connect, type Json } from "../../../../lib/mod.ts";
-import type { Job } from "../../../../lib/messaging/queues/client/mod.ts";
 import { alterTables, schemaScript } from "../../../../lib/messaging/queues/postgres/schema.ts";
 import { DatabaseServer, needing } from "../../../support/database_server.ts";
 import { failureOf, LocalCluster } from "../../../support/local_cluster.ts";
 import { ProcessCluster, runProgram } from "../../../support/process_cluster.ts";
-import { HAS_RELEASES, mainOf } from "../../../support/release.ts";
+import { HAS_RELEASES, LAST_RELEASE, mainOf, RELEASES } from "../../../support/release.ts";
 import { checkCounters, until } from "./checks.ts";
 
-const { name, ignore } = needing(["postgres"], "the schema of 0.2.0 is upgraded in place");
+const { name, ignore } = needing(["postgres"], "the schemas of all releases are upgraded in place");
+
+const FIRST_WITH_QUEUES = "a27030e0";
 
 /** Every definition in the schema. */
 const DEFINITIONS = `
@@ -20,7 +21,7 @@ const DEFINITIONS = `
 
 Deno.test({ name, ignore: ignore || !HAS_RELEASES }, async (t) => {
   await using server = await DatabaseServer.start("postgres");
-  const main = await mainOf("a27030e0");
+  const main = await mainOf(FIRST_WITH_QUEUES);
   const asAdmin = (database: string, text: string) =>
     server.query(text, server.adminUrl.replace(/postgres$/, database));
   const createDatabase = async (name: string, owner: string) => {
@@ -43,19 +44,20 @@ Deno.test({ name, ignore: ignore || !HAS_RELEASES }, async (t) => {
     assertStringIncludes(message, "does not have a replica identity");
   });
 
-  await t.step("beside a released node and an open transaction", async () => {
-    await using released = new ProcessCluster(main);
+  await t.step("beside an open transaction", async () => {
+    {
+      await using released = new ProcessCluster(main);
+      const old = await released.start("old", undefined, "--queues", server.url);
+      await runProgram(main, "queue", "create", "mail", "--clusterip", old.address);
+    }
+    await server.query("select muster.enqueue('mail', '0', key => 'k', id => 'a')");
     await using cluster = new LocalCluster();
     await using sql = postgres(server.url, { max: 1 });
-    const old = await released.start("old", undefined, "--queues", server.url);
-    await using client = await connect(old.address);
-    await client.queue("mail").create();
-    await client.queue("mail").put(0, { key: "k", id: "a" });
-    const node = await sql.begin(async (open) => {
+    const { queue } = await sql.begin(async (open) => {
       await open`select muster.enqueue('mail', '1', key => 'k')`;
-      const node = await cluster.join(old.address, { queues: server.url, voter: false });
-      await node.queue("mail").put(2, { key: "k" });
-      return node;
+      const queue = (await cluster.found({ queues: server.url })).queue("mail");
+      await queue.put(2, { key: "k" });
+      return { queue };
     });
     const expected = await server.query(DEFINITIONS, fresh);
     await until(async () =>
@@ -66,57 +68,41 @@ Deno.test({ name, ignore: ignore || !HAS_RELEASES }, async (t) => {
     assertEquals(await server.query(isPublic), []);
     await asAdmin("app", "create publication everything for all tables");
 
-    const restarted = await released.start("again", old, "--queues", server.url);
-    await using again = await connect(restarted.address);
-    assertEquals((await again.queue("mail").put(0, { id: "a" })).duplicate, true);
-    await again.queue("mail").put(3, { key: "k" });
+    assertEquals((await queue.put(0, { id: "a" })).duplicate, true);
     const ran: Json[] = [];
-    await using _worker = again.queue("mail").work(({ body }) => void ran.push(body));
-    await until(async () => (await node.queue("mail").show()).counts.done === 4);
-    assertEquals(ran, [0, 1, 2, 3]);
-    assertEquals(await server.query(DEFINITIONS), expected);
+    await using _worker = queue.work(({ body }) => void ran.push(body));
+    await until(async () => (await queue.show()).counts.done === 3);
+    assertEquals(ran, [0, 1, 2]);
     await checkCounters(server);
+  });
 
-    // Workflows would lock the released members out, so they wait for those.
-    const flows = node.queue("flows");
-    await flows.create();
-    const refusal = await failureOf(flows.put(1, { group: "a", timeoutMs: 1_000 }));
-    assertStringIncludes(refusal.message, "need every member to be upgraded");
-    const refused = node.queue("refused");
-    await refused.create({ attempts: 1 });
-    {
-      const ids = await refused.putMany(["record", "park", "plain"].map((body) => ({ body })));
-      await using _worker = refused.work(async (job) => {
-        if (job.body === "park") await job.sleep("nap", 1);
-        return await job.step("only", () => 7, job.body === "record" ? { attempts: 2 } : {});
-      }, { concurrency: 3, onError: () => {}, onFailure: () => {} });
-      await until(async () => (await refused.show()).counts.dead === 2);
-      for (const { error } of (await refused.peek({ state: "dead" })).jobs) {
-        assertStringIncludes(error!, "need every member to be upgraded");
-      }
-      assertEquals(await refused.result(ids[2]!.id), 7);
-    }
-    assertEquals(await server.query("select version from muster.meta"), [{ version: 1 }]);
+  for (const release of RELEASES.slice(RELEASES.indexOf(FIRST_WITH_QUEUES))) {
+    await t.step(`the schema of ${release} runs workflows`, async () => {
+      const queues = await createDatabase(`release_${release}`, "app");
+      await server.query((await runProgram(await mainOf(release), "queue", "schema")).out, queues);
+      await using cluster = new LocalCluster();
+      const queue = (await cluster.found({ queues })).queue("flows");
+      await queue.create();
+      await using _worker = queue.work((job) => job.waitFor("go"));
+      await queue.put(null, { id: "a", group: "g" });
+      await queue.signal("a", "go", 7);
+      assertEquals(await queue.result("a"), { value: 7 });
+    });
+  }
 
-    // A cluster that does not know of them stores some all the same.
-    await using separate = new LocalCluster();
-    const current = (await separate.found({ queues: server.url })).queue("flows");
-    const handler = (job: Job) => job.waitFor("go");
-    const { id } = await current.put("workflow");
-    {
-      await using _worker = current.work(handler);
-      await until(async () => (await current.job(id)).state === "waiting");
-    }
-    await current.signal(id, "go", 7);
-    {
-      await using _worker = again.queue("flows").work(({ body }) => body);
-      assertEquals(await current.result((await current.put("plain")).id), "plain");
-      assertEquals((await current.timeline(id)).obstacle, { reason: "old-consumers" });
-    }
-    await using _resumed = current.work(handler);
-    assertEquals(await current.result(id), { value: 7 });
-    const flags = ["--myport", "0", "--clusterip", old.address, "--queues", server.url];
-    assertStringIncludes((await runProgram(main, ...flags)).err, "the schema has version 2");
+  await t.step("a node of the last release works on this version's schema", async () => {
+    await using released = new ProcessCluster(await mainOf(LAST_RELEASE));
+    await using cluster = new LocalCluster();
+    const node = await cluster.found({ queues: server.url });
+    const old = await released.start("old", node, "--queues", server.url);
+    await using client = await connect(old.address);
+    await client.queue("flows").create();
+    await using _worker = client.queue("flows").work((job) => job.waitFor("go"));
+    const { id } = await client.queue("flows").put(null, { group: "g" });
+    await until(async () => (await node.queue("flows").job(id)).state === "waiting");
+    await node.queue("flows").signal(id, "go", 7);
+    assertEquals(await client.queue("flows").result(id), { value: 7 });
+    await released.leave(old);
   });
 
   await t.step("the ids of earlier jobs are indexed", async () => {
@@ -125,8 +111,7 @@ Deno.test({ name, ignore: ignore || !HAS_RELEASES }, async (t) => {
     {
       await using released = new ProcessCluster(main);
       const old = await released.start("old", undefined, "--queues", queues);
-      await using client = await connect(old.address);
-      await client.queue("mail").create();
+      await runProgram(main, "queue", "create", "mail", "--clusterip", old.address);
     }
     await server.query(
       `select muster.enqueue('mail', '1', id => 'reminder-' || n, delay => '1 day')

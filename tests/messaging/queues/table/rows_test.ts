@@ -151,7 +151,7 @@ Deno.test("a dedup window keeps every live id, and few expired ones", () => {
   assert(window.makeRoom(1, 500, digest(0), 3_000) && !window.makeRoom(2, 500, digest(0), 3_000));
 });
 
-Deno.test("digests are those of version 0.2.0, since snapshots store them", () => {
+Deno.test("digests never change, since snapshots store them", () => {
   const ids = ["", "\0", "a", "a\0", "order-1234", "größe 日本"];
   assertEquals(ids.map((id) => digestOf(id, 2 ** 40 + 7)), [
     [2818765004511207, 1609529538379424],
