@@ -29,6 +29,7 @@ import {
   ServiceStats,
 } from "../cluster/services/mod.ts";
 import {
+  ClusterVersion,
   embeddedEngine,
   type Engine,
   EPOCH_TABLE,
@@ -60,7 +61,7 @@ import {
   type TransactionSettings,
 } from "../messaging/transactions/mod.ts";
 import { RETIRED_GATES } from "../base/migrations/mod.ts";
-import { featureGate } from "../cluster/state/store/mod.ts";
+import { featureGate, VERSION_TABLE } from "../cluster/state/store/mod.ts";
 import { PubSub } from "../messaging/pubsub/mod.ts";
 import { FeaturesPart } from "../messaging/middleware/mod.ts";
 
@@ -73,6 +74,7 @@ export const OWN_TABLES: readonly TableKind[] = [
   TRANSACTION_TABLE,
   APP_TABLE,
   HOLD_TABLE,
+  VERSION_TABLE,
   ...RETIRED_GATES.map(featureGate),
 ];
 
@@ -106,6 +108,8 @@ export interface OwnParts {
   readonly state: SharedState;
   /** Whether the cluster is held after a restore. */
   readonly hold: Hold;
+  /** The cluster version, which a new feature asks. */
+  readonly version: ClusterVersion;
   /** Load-balanced service calls. */
   readonly services: ServiceCalls;
   /** Cluster-wide call policies. */
@@ -217,6 +221,7 @@ export function compose(
     parts.consensus,
     parts.state,
     parts.hold,
+    parts.version,
     parts.policies,
     parts.routes,
     queries(node.ports.clock, parts.membership, parts.rpc),
@@ -351,6 +356,7 @@ function composeParts(
       membership.directory.offering(service).some((id) => id !== node.id),
   });
   const hold = new Hold(node, consensus, state, rpc.client);
+  const version = new ClusterVersion(node, membership, consensus, state);
   const cluster = { membership, consensus, state, rpc, hold };
   const queues: Queues = new Queues(node, cluster, {
     transact: (...job) => transactions.transactJob(...job),
@@ -370,8 +376,7 @@ function composeParts(
     voterRefusal: () => later.supplies().voterRefusal,
   };
   const { registry } = rpc;
-  const hasUsed = (table: string): boolean => state.log?.hasUsed(table) === true;
-  const below = { local, connections, peers, registry, membership, consensus, names, hasUsed };
+  const below = { local, connections, peers, registry, membership, consensus, names, version };
   const bootstrap = new Bootstrap(node, plan, kept, below);
   const founds = options.makeMasterOnError;
   const reception = new Reception(node, founds, bootstrap, others, warnings);
@@ -436,6 +441,7 @@ function composeParts(
     consensus,
     state,
     hold,
+    version,
     services,
     policies,
     routes,

@@ -1,5 +1,6 @@
 import { assertEquals } from "@std/assert";
 import {
+  CLUSTER_VERSION,
   isJsonObject,
   type Json,
   type JsonObject,
@@ -104,7 +105,7 @@ class Mutator {
   /** A greeting, or none, and some frames: whole and sound, odd, or torn. */
   conversation(): Uint8Array {
     const member = { role: "member", channel: this.pick(["control", "data"]), node: STRANGER };
-    const hello = { type: "hello", protocol: 1, batch: true };
+    const hello = { type: "hello", protocol: 1, version: CLUSTER_VERSION, batch: true };
     const greetings = [{ ...hello, role: "client" }, { ...hello, ...member }, ODD[this.below(20)]];
     const frames = Array.from({ length: this.below(20) }, () => this.#frame());
     return join([frame(JSON.stringify(this.pick(greetings))), ...frames]);

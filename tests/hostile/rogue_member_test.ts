@@ -1,10 +1,16 @@
 import { assertEquals } from "@std/assert";
-import { FRAME_BYTES, type JsonObject } from "../../lib/base/core/mod.ts";
+import {
+  CLUSTER_VERSION,
+  FRAME_BYTES,
+  type JsonObject,
+  VERSION_TAG,
+} from "../../lib/base/core/mod.ts";
 import { REQUESTS_PER_LINK } from "../../lib/cluster/admin/limits.ts";
 import { frame, join } from "../support/feed.ts";
 import { WireClient } from "../base/wire/wire_client.ts";
 import { NodeUnderAttack } from "./node_under_attack.ts";
 
+const TAGS = { [VERSION_TAG]: `${CLUSTER_VERSION}` };
 const ROGUE = { id: "01939fd0-0000-7000-8000-00000000000b", name: "eve" };
 
 /** Someone who dials as a member, and means no good. */
@@ -34,7 +40,7 @@ class Rogue implements Disposable {
 
   /** Joins, as offering a service. */
   async join(service: string): Promise<void> {
-    const member = { ...this.#node, tags: {}, services: [service] };
+    const member = { ...this.#node, tags: TAGS, services: [service] };
     await this.control.send({ type: "join", id: 1, member });
     assertEquals((await this.control.receive())?.["type"], "joined");
     // The node sees for itself who listens at the address.
@@ -48,7 +54,13 @@ class Rogue implements Disposable {
     this.#dialled.push(link);
     const hello = await link.receive();
     const { cluster } = hello ?? {};
-    await link.send({ type: "welcome", protocol: 1, cluster, node: this.#node });
+    await link.send({
+      type: "welcome",
+      protocol: 1,
+      version: CLUSTER_VERSION,
+      cluster,
+      node: this.#node,
+    });
     return link;
   }
 
@@ -103,7 +115,7 @@ Deno.test("a peer that asks again and again to join is judged once at a time, an
     // The node dials the address's holder, which stays silent until the other joins are refused.
     using holder = await Rogue.greet(attacked, { id: ROGUE.id.replace(/b$/, "c"), name: "holder" });
     await holder.join("held");
-    const member = { ...ROGUE, address: holder.address, tags: {}, services: [] };
+    const member = { ...ROGUE, address: holder.address, tags: TAGS, services: [] };
     const asked = 50;
     const question = frame(JSON.stringify({ type: "join", id: 1, member }));
     await rogue.control.write(join(Array<Uint8Array>(asked).fill(question)));

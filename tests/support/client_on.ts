@@ -1,3 +1,4 @@
+import { CLUSTER_VERSION } from "../../lib/base/core/mod.ts";
 import type { Network } from "../../lib/base/core/mod.ts";
 import { Client } from "../../lib/messaging/client/mod.ts";
 import type { FakeLink } from "./fake_link.ts";
@@ -19,7 +20,13 @@ export async function clientOn(link: FakeLink, clock = new ManualClock()): Promi
     dial: (_, __, handler) => {
       queueMicrotask(() => {
         handler.connected(link);
-        link.receive({ type: "welcome", protocol: 1, node: NODE, batch: true });
+        link.receive({
+          type: "welcome",
+          protocol: 1,
+          version: CLUSTER_VERSION,
+          node: NODE,
+          batch: true,
+        });
       });
       return { cancel: () => {} };
     },

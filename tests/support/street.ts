@@ -1,3 +1,4 @@
+import { CLUSTER_VERSION } from "../../lib/base/core/mod.ts";
 import type { Address, DialHandler, LinkFailure, Message, Ports } from "../../lib/base/core/mod.ts";
 import { ManualClock } from "./manual_clock.ts";
 import { FakeLink } from "./fake_link.ts";
@@ -20,7 +21,7 @@ export function idOf(number: number): string {
 
 function welcomeOf(number: number): Message {
   const node = { id: idOf(number), name: `node${number}`, address: `10.0.0.${number}:8001` };
-  return { type: "welcome", protocol: 1, cluster: idOf(99), node };
+  return { type: "welcome", protocol: 1, version: CLUSTER_VERSION, cluster: idOf(99), node };
 }
 
 /** A street of houses, the first at 10.0.0.0: time stands unless it is told to go on. */

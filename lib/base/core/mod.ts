@@ -51,6 +51,7 @@ export * from "./masking/masked_secrets.ts";
 export * from "./masking/masker.ts";
 export * from "./masking/secrets.ts";
 export * from "./members/capabilities.ts";
+export * from "./members/version_tag.ts";
 export * from "./members/find_member.ts";
 export * from "./members/member_state.ts";
 export * from "./members/metadata.ts";

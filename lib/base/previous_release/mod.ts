@@ -5,4 +5,4 @@
  *
  * @module
  */
-export { ANNOUNCED_CAPABILITIES } from "./capabilities.ts";
+export { ANNOUNCED_CAPABILITIES, ANNOUNCED_TAG, unstatedVersion } from "./capabilities.ts";

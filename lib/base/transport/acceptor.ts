@@ -41,7 +41,7 @@ export interface Gatekeeper {
 export class Acceptor {
   /** The part's name. */
   readonly name = "acceptor";
-  /** A member reached this node at that address; `undefined` from older members, which omit it. */
+  /** A member reached this node at that address; `undefined` while it rejoins. */
   readonly onDialled: Signal<[address: string | undefined]> = new Signal();
   /** A link was refused; `hello` is absent when the first message was not one. */
   readonly onRejected: Signal<[link: Link, error: ClusterError, hello: Hello | undefined]> =

@@ -1,6 +1,6 @@
 import {
-  CAPABILITIES,
   type Capability,
+  CLUSTER_VERSION,
   ClusterError,
   type ClusterId,
   composedName,
@@ -13,8 +13,11 @@ import {
   type Message,
   NAME_CHARACTERS,
   type NodeId,
+  OLDEST_PEER_VERSION,
   parseCapabilities,
+  releaseOfVersion,
 } from "../core/mod.ts";
+import { ANNOUNCED_CAPABILITIES, unstatedVersion } from "../previous_release/mod.ts";
 import { checkQueueStore, type QueueStore, queueStoreIn } from "./queue_store.ts";
 
 /** The protocol versions that this program speaks: from the oldest to the newest. */
@@ -47,6 +50,8 @@ export interface Hello {
   protocol: number;
   /** The oldest protocol that the sender still speaks. */
   oldestProtocol: number;
+  /** The cluster version of its release; `undefined` from a client that is not one of ours. */
+  version: number | undefined;
   /** A member's cluster, or the one that a client expects; `undefined`: none, or any. */
   cluster: ClusterId | undefined;
   /** The node that sends it; never `undefined` from a member. */
@@ -62,7 +67,7 @@ export interface Hello {
    * need not rejoin the cluster.
    */
   leftInOrder: boolean;
-  /** The `host:port` that a member dialled; `undefined` from clients and older versions. */
+  /** The `host:port` that a member dialled; `undefined` from clients. */
   dialled: string | undefined;
   /** A client's token id and secret, in a secured cluster. */
   token: string | undefined;
@@ -109,7 +114,8 @@ export function helloMessage(
     ...(hello.node === undefined ? {} : { node: hello.node }),
     channel: hello.channel,
     batch: true,
-    capabilities: CAPABILITIES,
+    version: CLUSTER_VERSION,
+    capabilities: ANNOUNCED_CAPABILITIES,
     ...(hello.leftInOrder === true ? { leftInOrder: true } : {}),
     ...(hello.dialled === undefined ? {} : { dialled: hello.dialled }),
     ...(hello.token === undefined ? {} : { token: hello.token }),
@@ -147,6 +153,7 @@ export function parseHello(message: Message): Hello {
     role,
     protocol,
     oldestProtocol,
+    version: versionOf(message) ?? (role === "member" ? 0 : undefined),
     cluster,
     node: node === undefined ? undefined : parseNodeIdentity(node),
     channel,
@@ -178,14 +185,16 @@ export function welcomeMessage(
     node,
     life,
     batch: true,
-    capabilities: CAPABILITIES,
+    version: CLUSTER_VERSION,
+    capabilities: ANNOUNCED_CAPABILITIES,
   };
 }
 
 /**
  * Reads the answer to a hello.
  *
- * @throws {ClusterError} what the other side refused with, or `BAD_MESSAGE`.
+ * @throws {ClusterError} what the other side refused with, `PROTOCOL_MISMATCH` if it is too old, or
+ * `BAD_MESSAGE`.
  */
 export function parseWelcome(message: Message): Welcome {
   if (message.type === "refuse" || message.type === "error") throw ClusterError.from(message);
@@ -195,10 +204,12 @@ export function parseWelcome(message: Message): Welcome {
   }
   if (cluster !== undefined && !isId(cluster)) throw bad('"cluster" must be a UUID of version 7');
   const engine = parseEngine(message["engine"]);
+  const identity = parseNodeIdentity(node);
+  if ((versionOf(message) ?? 0) < OLDEST_PEER_VERSION) throw nodeTooOld(identity.name);
   return {
     protocol,
     cluster,
-    node: parseNodeIdentity(node),
+    node: identity,
     life: isId(life) ? life : undefined,
     batch: message["batch"] === true,
     capabilities: parseCapabilities(message["capabilities"]),
@@ -239,6 +250,9 @@ export function judgeHello(hello: Hello, host: HelloContext): number {
         "two",
     );
   }
+  if (hello.version !== undefined && hello.version < OLDEST_PEER_VERSION) {
+    throw hello.node === undefined ? clientTooOld() : nodeTooOld(hello.node.name);
+  }
   if (hello.node?.id === host.id) throw refusal("SELF", "This is the same node");
   if (hello.cluster !== undefined && host.cluster !== undefined && hello.cluster !== host.cluster) {
     throw refusal(
@@ -259,6 +273,28 @@ export function judgeHello(hello: Hello, host: HelloContext): number {
     );
   }
   return protocol;
+}
+
+function versionOf({ version, capabilities }: Message): number | undefined {
+  return isInteger(version, 1) ? version : unstatedVersion(capabilities);
+}
+
+function nodeTooOld(name: string): ClusterError {
+  const oldest = releaseOfVersion(OLDEST_PEER_VERSION);
+  return refusal(
+    "PROTOCOL_MISMATCH",
+    `${name} runs a Muster before ${oldest}, which cannot work with ` +
+      `${releaseOfVersion(CLUSTER_VERSION)}: upgrade every node to ${oldest} first, one release ` +
+      "at a time, or stop them all and start them with the new version",
+  );
+}
+
+function clientTooOld(): ClusterError {
+  return refusal(
+    "PROTOCOL_MISMATCH",
+    `The command or library is from a Muster before ${releaseOfVersion(OLDEST_PEER_VERSION)}, ` +
+      `and the node runs ${releaseOfVersion(CLUSTER_VERSION)}: upgrade the command or library`,
+  );
 }
 
 /**

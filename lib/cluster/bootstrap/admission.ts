@@ -1,5 +1,5 @@
 import {
-  capabilitiesIn,
+  CLUSTER_VERSION,
   ClusterError,
   composedName,
   INCARNATION_JUMP,
@@ -15,6 +15,8 @@ import {
   NAME_CHARACTERS,
   type NodeId,
   type Ports,
+  releaseOfVersion,
+  versionIn,
 } from "../../base/core/mod.ts";
 import {
   isLive,
@@ -25,7 +27,7 @@ import {
 } from "../membership/swim/mod.ts";
 import { errorMessage, numberOf } from "../../base/wire/mod.ts";
 import { type AddressCheck, whoListens } from "./address_check.ts";
-import { checkNewEnough } from "./older_nodes.ts";
+import type { BootstrapParts } from "./bootstrap_plan.ts";
 import { type Leadership, leadershipData } from "../consensus/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import type { NodeContext } from "../../base/part/mod.ts";
@@ -39,7 +41,7 @@ class JoinRequest {
 /** Accepts or refuses join requests. */
 export class Admission {
   readonly #voterRefusal: () => string | undefined;
-  readonly #hasUsed: (table: string) => boolean;
+  readonly #version: BootstrapParts["version"];
   readonly #context: NodeContext;
   readonly #membership: MembershipService;
   readonly #consensus: Leadership;
@@ -52,9 +54,9 @@ export class Admission {
     consensus: Leadership,
     addressCheck: AddressCheck,
     voterRefusal: () => string | undefined,
-    hasUsed: (table: string) => boolean = () => false,
+    version: BootstrapParts["version"],
   ) {
-    this.#hasUsed = hasUsed;
+    this.#version = version;
     this.#voterRefusal = voterRefusal;
     this.#context = context;
     this.#membership = membership;
@@ -82,7 +84,7 @@ export class Admission {
         throw new ClusterError("FORBIDDEN", voterRefusal);
       }
       this.#checkVoters(from);
-      this.#checkVersion(member);
+      if (versionIn(member.tags) < CLUSTER_VERSION) await this.#checkVersion(member);
       // Check again: another node may have taken the name during validation.
       const again = machine.admission(member, true);
       if (!again.ok) throw new ClusterError(again.code, again.message);
@@ -109,11 +111,12 @@ export class Admission {
     }
   }
 
-  /** An observer never gets the log, and a member that returns may have run without it so far. */
-  #checkVersion(member: MemberRecord): void {
-    const { id, name, tags, services, returned } = member;
-    if (returned || isObserver(member) || !this.#consensus.electorate.mayVote(id)) return;
-    checkNewEnough(name, capabilitiesIn(tags, services), this.#hasUsed);
+  /** This member may have no copy of the state, so it asks the master if there is one. */
+  async #checkVersion({ name, tags }: MemberRecord): Promise<void> {
+    const report = this.#consensus.leader === undefined
+      ? undefined
+      : await this.#version.read().catch(() => undefined);
+    checkNewEnough(name, versionIn(tags), report?.current ?? this.#version.known);
   }
 
   /**
@@ -133,6 +136,18 @@ export class Admission {
     // Not retryable, so that the joining node is free to create a new cluster.
     throw new ClusterError("NO_QUORUM", reason, { retryable: false });
   }
+}
+
+/** Throws `NEWER_CLUSTER` for a node whose release is behind the cluster version. */
+export function checkNewEnough(name: string, version: number, clusterVersion: number): void {
+  if (version >= clusterVersion) return;
+  const needed = releaseOfVersion(clusterVersion);
+  throw new ClusterError(
+    "NEWER_CLUSTER",
+    `${name} runs Muster ${releaseOfVersion(version)}, and the cluster has been upgraded to ` +
+      `${needed}: start it with that version`,
+    { details: { version: needed } },
+  );
 }
 
 /**

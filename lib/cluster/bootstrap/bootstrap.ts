@@ -1,5 +1,6 @@
 import {
   type Address,
+  CLUSTER_VERSION,
   ClusterError,
   composedName,
   isJsonObject,
@@ -9,26 +10,19 @@ import {
   parseAddress,
   SEE_NEEDS,
   Signal,
-  unsupported,
-  withCapabilities,
+  VERSION_TAG,
 } from "../../base/core/mod.ts";
+import { ANNOUNCED_CAPABILITIES, ANNOUNCED_TAG } from "../../base/previous_release/mod.ts";
 import { FOUNDING_WAIT_MS, TWIN_MS } from "./limits.ts";
 import { leadershipMessage, withFolderTag } from "../consensus/mod.ts";
 import { type ForcedCluster, forcedText } from "./force_new_cluster.ts";
 import { type FormerMember, FormerMembers } from "./former_members.ts";
 import { forceWhereLost } from "./forced_return.ts";
 import { ExpectBootstrap, GATHER } from "./expect_bootstrap.ts";
-import {
-  checkEngine,
-  checkQueueStore,
-  type Hello,
-  helloMessage,
-  type Messages,
-  type Welcome,
-} from "../../base/transport/mod.ts";
+import { type Hello, helloMessage, type Messages, type Welcome } from "../../base/transport/mod.ts";
 import { numberOf } from "../../base/wire/mod.ts";
 import { AddressCheck, checkVoterAddresses } from "./address_check.ts";
-import { Admission } from "./admission.ts";
+import { Admission, checkNewEnough } from "./admission.ts";
 import type { BootstrapParts, BootstrapPlan } from "./bootstrap_plan.ts";
 import { Seekers } from "./seekers.ts";
 import { checkJoining, falseIfAbandoned, joinCluster, noCluster, parseJoined } from "./join.ts";
@@ -111,7 +105,7 @@ export class Bootstrap {
       consensus,
       this.addressCheck,
       plan.voterRefusal,
-      below.hasUsed,
+      below.version,
     );
     this.keeper = new IdentityKeeper(
       store,
@@ -171,19 +165,9 @@ export class Bootstrap {
     this.keeper.saveOrStop({ blocks: false });
   }
 
-  /**
-   * Refuses a member that would ignore the routes. A voter is exempt, since a quorum may need it:
-   * it stops when it reaches a route in the log.
-   */
-  checkRouteSupport({ node, cluster, capabilities }: Hello): void {
-    if (this.#routed.length === 0 || node === undefined || capabilities.includes("routes")) return;
-    if (this.#below.consensus.view.voters.includes(node.id)) return;
-    const { message } = unsupported("routes", `Member ${node.name}`);
-    // REMOVED is the only refusal that stops a 0.1.0 node that is a member already.
-    throw new ClusterError(
-      cluster === undefined ? "NOT_SUPPORTED" : "REMOVED",
-      `${message}, or delete all routes`,
-    );
+  /** Refuses a member whose release is behind the cluster version. */
+  checkVersion({ node, version = 0 }: Hello): void {
+    if (node !== undefined) checkNewEnough(node.name, version, this.#below.version.known);
   }
 
   /** Answers a `gather` request from a node started with `--expect`. */
@@ -220,9 +204,12 @@ export class Bootstrap {
   #description(): SelfDescription {
     const { local: { self }, registry } = this.#below;
     const incarnation = (this.#kept?.incarnation ?? 0) + 1;
-    const given = withFolderTag(this.#plan.tags, this.#context.store.isDurable);
-    const services = servicesInRecord(given, registry.names);
-    return { ...self, tags: withCapabilities(given, services), services, incarnation };
+    const tags = {
+      ...withFolderTag(this.#plan.tags, this.#context.store.isDurable),
+      [VERSION_TAG]: String(CLUSTER_VERSION),
+      [ANNOUNCED_TAG]: ANNOUNCED_CAPABILITIES.join(","),
+    };
+    return { ...self, tags, services: servicesInRecord(tags, registry.names), incarnation };
   }
 
   #identity(): KeptIdentity | undefined {
@@ -296,11 +283,8 @@ export class Bootstrap {
       otherwise,
       hello: this.#hello(),
       life: this.#below.local.life,
-      request: (link, { engine, queues }) => {
+      request: (link) => {
         const { local, local: { ownAddress } } = this.#below;
-        // Check here too, since older members do not.
-        checkEngine(engine, local.engine);
-        checkQueueStore(queues, local.queues);
         if (ownAddress.isGuess) local.setAddress(ownAddress.localEndOf(link));
         return { type: "join", id: 1, member: this.#description() };
       },

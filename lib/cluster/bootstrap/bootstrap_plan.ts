@@ -46,6 +46,6 @@ export interface BootstrapParts {
   readonly consensus: Leadership;
   /** The voters' remembered names. */
   readonly names: VoterNames;
-  /** Whether the local copy of the Raft log has used a table. */
-  readonly hasUsed: (table: string) => boolean;
+  /** The cluster version: by the local copy, and by the master. */
+  readonly version: { readonly known: number; read(): Promise<{ readonly current: number }> };
 }

@@ -18,7 +18,8 @@
  * | owns                                            | file                                       |
  * |-------------------------------------------------|--------------------------------------------|
  * | choosing the way in; its options                | `bootstrap.ts`, `bootstrap_plan.ts`        |
- * | joining: all rounds, and one round              | `join.ts`, `join_round.ts`                 |
+ * | the rules of joining: read this first           | `join_machine.ts`                          |
+ * | running them: all rounds, and one round         | `join.ts`, `join_round.ts`                 |
  * | one cluster from N nodes that start together    | `expect_bootstrap.ts`                      |
  * | former fellow members that dial this address    | `seekers.ts`                               |
  * | the stored identity, and rejoining with it      | `kept_identity.ts`, `rejoin.ts`            |
@@ -30,7 +31,6 @@
  * | advancing term and revision after either        | `regain.ts`                                |
  * | accepting connections; logging refusals         | `reception.ts`                             |
  * | answering join requests                         | `admission.ts`                             |
- * | refusing a node that is too old for the log     | `older_nodes.ts`                           |
  * | checking which node listens at an address       | `ask_address.ts`, `address_check.ts`       |
  * | warning of two clusters that share an address   | `other_clusters.ts`                        |
  * | limits                                          | `limits.ts`                                |

@@ -57,8 +57,8 @@ export class Reception implements Omit<Gatekeeper, "authenticate"> {
   /**
    * Checks that members may connect now. A joining node remembers the members that it refuses.
    *
-   * @throws {ClusterError} `NOT_A_MEMBER` while joining, `SHUTTING_DOWN` once it has left, or the
-   * refusal of a member that is too old for routes.
+   * @throws {ClusterError} `NOT_A_MEMBER` while joining, `SHUTTING_DOWN` once it has left, or
+   * `NEWER_CLUSTER`.
    */
   checkOpen(hello: Hello): void {
     const { phase, self, isClosing } = this.#context;
@@ -71,13 +71,13 @@ export class Reception implements Omit<Gatekeeper, "authenticate"> {
     if (isClosing) {
       throw new ClusterError("SHUTTING_DOWN", `${self.name} is leaving the cluster`);
     }
-    this.#bootstrap.checkRouteSupport(hello);
+    this.#bootstrap.checkVersion(hello);
   }
 
   /** Handles a refused connection. `hello` is set if it could be parsed. */
   rejected(
     link: Link,
-    { code, message, retryable, details }: ClusterError,
+    { code, message, retryable }: ClusterError,
     hello: Hello | undefined,
   ): void {
     const { phase } = this.#context;
@@ -88,8 +88,6 @@ export class Reception implements Omit<Gatekeeper, "authenticate"> {
     // Bad tokens can be frequent, so the security part reports them at its own rate.
     const isGuess = code === "TOKEN_INVALID" || code === "OVERLOADED";
     if (isGuess && hello?.token !== undefined) return;
-    // Up to version 0.5.0, a program's client library tries its token on every member.
-    if (details?.["localToken"] === true) return;
     if (code === "OTHER_CLUSTER" && hello?.role === "member") return this.#others.dialled(hello);
     // A forgotten machine may keep dialling for months, and a client whose cluster is gone retries
     // ten times a second.

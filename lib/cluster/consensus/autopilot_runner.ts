@@ -1,11 +1,12 @@
 import {
-  CAPABILITIES_TAG,
   type Clock,
   type Millis,
   type NodeId,
   RESERVED_TAG_PREFIX,
   type Timer,
+  VERSION_TAG,
 } from "../../base/core/mod.ts";
+import { ANNOUNCED_TAG } from "../../base/previous_release/mod.ts";
 import { AUTOPILOT_MS, LEAVING_FORGOTTEN_MS, LEAVING_LOOK_MS, UNDIALABLE_MS } from "./limits.ts";
 import {
   type AutopilotMember,
@@ -212,7 +213,8 @@ export function keepsNothing(tags: Readonly<Record<string, string>>): boolean | 
 export function shownTags(tags: Readonly<Record<string, string>>): Record<string, string> {
   const {
     [FOLDER_TAG]: _folder,
-    [CAPABILITIES_TAG]: _capabilities,
+    [VERSION_TAG]: _version,
+    [ANNOUNCED_TAG]: _capabilities,
     [STALLED_TAG]: _stalled,
     ...shown
   } = tags;

@@ -17,7 +17,6 @@ import {
   Signal,
   type Timer,
   utf8Bytes,
-  withCapabilities,
 } from "../../base/core/mod.ts";
 import type { AccessPolicy, NodeContext } from "../../base/part/mod.ts";
 import type { MemberCalls, SystemServices } from "../../base/rpc/mod.ts";
@@ -210,10 +209,7 @@ export class MembershipService {
   step(input: MembershipInput): void {
     if (input.type === "describe") {
       const given = input.tags ?? this.record(this.#context.id)?.tags ?? {};
-      const { tags, services } = this.#lists.describe(given);
-      const fitted = withCapabilities(tags, services);
-      const isResized = Object.keys(fitted).length !== Object.keys(tags).length;
-      input = { ...input, tags: isResized ? fitted : tags, services };
+      input = { ...input, ...this.#lists.describe(given) };
     }
     this.#entered?.runner.input(input);
     if (input.type === "describe" || input.type === "readdress") this.directory.changed();

@@ -37,3 +37,8 @@ export const REPLY_TURN_BYTES = 1_048_576;
 export const HOLD_CALL_MS = 2_000;
 /** Milliseconds between two such questions, and so the delay of recovery after `muster resume`. */
 export const HOLD_POLL_MS = 500;
+
+/** How often the master checks during an upgrade whether the cluster version can rise. */
+export const VERSION_POLL_MS = 1_000;
+/** The timeout for asking the master for the cluster version: an election fits in it. */
+export const VERSION_CALL_MS = 3_000;

@@ -32,6 +32,7 @@
  * | backups                                    | `backups.ts`                         |
  * | extension tables, and calls to the leader  | `part_table.ts`, `leader_calls.ts`   |
  * | the hold of a restored cluster             | `hold.ts`                            |
+ * | the cluster version                        | `cluster_version.ts`                 |
  * | keys cached on every member                | `key_mirror.ts`                      |
  * | listings of locks and leases               | `lock_report.ts`, `lease_holders.ts` |
  * | the interface of both backends             | `shared_state.ts`                    |
@@ -46,6 +47,7 @@
  */
 export * from "./access/mod.ts";
 export * from "./backups.ts";
+export * from "./cluster_version.ts";
 export { needsOf } from "./access_needs.ts";
 export { LEASE_KEYS_SHOWN } from "./limits.ts";
 export * from "./lock_report.ts";

@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import {
+  CLUSTER_VERSION,
   ClusterError,
   HANDSHAKE_MS,
   type LinkIdentity,
@@ -158,7 +159,14 @@ class Reception {
 }
 
 const MEMBER = { id: idOf(1), name: "a", address: "10.0.0.2:1" };
-const HELLO = { type: "hello", role: "member", protocol: 1, channel: "control", node: MEMBER };
+const HELLO = {
+  type: "hello",
+  role: "member",
+  protocol: 1,
+  version: CLUSTER_VERSION,
+  channel: "control",
+  node: MEMBER,
+};
 
 Deno.test("a person who types needs no hello, and a program does", () => {
   const reception = new Reception();

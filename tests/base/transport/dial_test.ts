@@ -1,5 +1,10 @@
 import { assertEquals } from "@std/assert";
-import { ClusterError, DIAL_STAGGER_MS, type LinkFailure } from "../../../lib/base/core/mod.ts";
+import {
+  CLUSTER_VERSION,
+  ClusterError,
+  DIAL_STAGGER_MS,
+  type LinkFailure,
+} from "../../../lib/base/core/mod.ts";
 import { dial, openFirstLink } from "../../../lib/base/transport/mod.ts";
 import { LATE_WELCOME_MS } from "../../../lib/base/transport/limits.ts";
 import { type PlayedDial, PlayedNetwork } from "./played_members.ts";
@@ -109,7 +114,13 @@ Deno.test("a welcome ends the dial, and says whether messages may share a frame"
     const { ended } = dialled(network);
     const attempt = network.next();
     const node = { id: "01a2059b-5e02-7f88-922f-000000000001", name: "n", address: "10.0.0.1:1" };
-    const link = attempt.answer({ type: "welcome", protocol: 1, node, batch });
+    const link = attempt.answer({
+      type: "welcome",
+      protocol: 1,
+      version: CLUSTER_VERSION,
+      node,
+      batch,
+    });
     attempt.fail({ kind: "refused", message: "too late" });
     assertEquals([ended, link.isClosed, network.clock.due], [[["n", batch]], false, []]);
   }
@@ -148,7 +159,7 @@ Deno.test("a peer that waits for a late welcome hears that it is late, and then 
   network.clock.advance(TIMEOUT_MS + LATE_WELCOME_MS - 1);
   assertEquals([told, link.isClosed], [[["late", "timeout"]], false]);
   const node = { id: "01a2059b-5e02-7f88-922f-000000000001", name: "slow", address: "10.0.0.1:1" };
-  link.receive({ type: "welcome", protocol: 1, node });
+  link.receive({ type: "welcome", protocol: 1, version: CLUSTER_VERSION, node });
   assertEquals([told.slice(1), link.isClosed, network.clock.due], [["slow"], false, []]);
 });
 
@@ -292,7 +303,7 @@ Deno.test("a node that welcomes us is the one that its certificate names, or the
     const { ended } = dialled(network);
     const link = network.next().connect();
     Object.assign(link, { standing: { standing: "member", identity: { id } } });
-    link.receive({ type: "welcome", protocol: 1, node });
+    link.receive({ type: "welcome", protocol: 1, version: CLUSTER_VERSION, node });
     const isNamed = id === node.id;
     assertEquals([(ended[0] as string[]).at(-1), link.isClosed], [
       isNamed ? false : "IDENTITY_MISMATCH",

@@ -1,5 +1,10 @@
 import { assertEquals, assertThrows } from "@std/assert";
-import { CAPABILITIES, ClusterError, type Message } from "../../../lib/base/core/mod.ts";
+import {
+  CAPABILITIES,
+  CLUSTER_VERSION,
+  ClusterError,
+  type Message,
+} from "../../../lib/base/core/mod.ts";
 import {
   helloMessage,
   judgeHello,
@@ -28,6 +33,7 @@ Deno.test("a hello reads as it was written", () => {
     role: "member",
     protocol: PROTOCOL.newest,
     oldestProtocol: PROTOCOL.oldest,
+    version: CLUSTER_VERSION,
     cluster: CLUSTER,
     node: NODE,
     channel: "control",
@@ -100,6 +106,34 @@ for (const [newest, oldest, spoken] of VERSIONS) {
     else assertEquals(codeOf(() => judgeHello(hello, HOST)), spoken);
   });
 }
+
+const OF_0_7 = { version: undefined, capabilities: ["streams", "program-leases", "apps-0.7"] };
+const OF_0_8 = { ...OF_0_7, capabilities: [...OF_0_7.capabilities, "apps-0.8"] };
+const CLIENT = { role: "client", node: undefined };
+
+Deno.test("a peer more than one release behind is refused, with the way to upgrade", () => {
+  const judge = (fields: object) => judgeHello(parseHello({ ...HELLO, ...fields }), HOST);
+  const nodeAdvice = "b runs a Muster before 0.8.0, which cannot work with 0.9.0: upgrade every";
+  const refused = [
+    { fields: OF_0_7, advice: nodeAdvice },
+    { fields: { version: 7 }, advice: nodeAdvice },
+    { fields: { version: undefined, capabilities: undefined }, advice: nodeAdvice },
+    { fields: { ...CLIENT, ...OF_0_7 }, advice: "upgrade the command or library" },
+    { fields: { ...CLIENT, version: 7 }, advice: "upgrade the command or library" },
+  ];
+  for (const { fields, advice } of refused) {
+    const { code, retryable } = assertThrows(() => judge(fields), ClusterError, advice);
+    assertEquals([code, retryable], ["PROTOCOL_MISMATCH", false]);
+  }
+  const handWritten = { ...CLIENT, version: undefined, capabilities: ["streams", "events"] };
+  for (const fields of [OF_0_8, { version: 8 }, { ...CLIENT, ...OF_0_8 }, handWritten]) {
+    assertEquals(judge(fields), PROTOCOL.newest);
+  }
+  const welcome = { type: "welcome", protocol: 1, node: NODE };
+  assertThrows(() => parseWelcome({ ...welcome, ...OF_0_7 }), ClusterError, nodeAdvice);
+  assertThrows(() => parseWelcome(welcome), ClusterError, nodeAdvice);
+  assertEquals(parseWelcome({ ...welcome, ...OF_0_8 }).node, NODE);
+});
 
 Deno.test("a node that reaches itself is told so, before anything else about it is judged", () => {
   const hello = parseHello({ ...HELLO, node: { ...NODE, id: ID }, cluster: OTHER } as Message);

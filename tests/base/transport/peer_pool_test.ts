@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import {
+  CLUSTER_VERSION,
   ClusterError,
   DIAL_MS,
   type DialHandler,
@@ -69,7 +70,7 @@ class ManyPeers {
         const link = new FakeLink();
         handler.connected(link);
         const node = { id: idOf(this.#dialled), name: "peer", address: "127.0.0.1:1" };
-        link.receive({ type: "welcome", protocol: 1, node });
+        link.receive({ type: "welcome", protocol: 1, version: CLUSTER_VERSION, node });
         return { cancel: () => {} };
       },
     };
@@ -117,7 +118,7 @@ for (const answer of ["refuse", "welcome"] as const) {
         const details = { node: node.id, cluster: idOf(8) };
         link.receive(
           answer === "welcome"
-            ? { type: "welcome", protocol: 1, cluster: idOf(8), node }
+            ? { type: "welcome", protocol: 1, version: CLUSTER_VERSION, cluster: idOf(8), node }
             : { type: "refuse", code: "OTHER_CLUSTER", message: "another", details },
         );
         return { cancel: () => {} };
@@ -154,7 +155,13 @@ Deno.test("the address of a stranger that has ended is dialled at once, however 
       const node = { id: idOf(9), name: "stranger", address: "127.0.0.1:1" };
       if (link.take()[0]?.["role"] === "client") held = link;
       else dials++;
-      link.receive({ type: "welcome", protocol: 1, cluster: idOf(8), node });
+      link.receive({
+        type: "welcome",
+        protocol: 1,
+        version: CLUSTER_VERSION,
+        cluster: idOf(8),
+        node,
+      });
       return { cancel: () => {} };
     },
   };
@@ -379,7 +386,7 @@ Deno.test("a member that is late to answer gets one hello, and no old messages",
   assertEquals([members.dials.length, kinds, link.isClosed], [0, ["timeout"], false]);
   assertEquals(link.take().map(({ type }) => type), ["hello"]);
   const node = { id: idOf(1), name: "slow", address: "10.0.0.1:1" };
-  link.receive({ type: "welcome", protocol: 1, node });
+  link.receive({ type: "welcome", protocol: 1, version: CLUSTER_VERSION, node });
   assertEquals([made, link.take()], [[idOf(1)], []]);
   gossip();
   assertEquals(link.take().map(({ type }) => type), ["gossip"]);

@@ -1,3 +1,4 @@
+import { CLUSTER_VERSION } from "../../../lib/base/core/mod.ts";
 import type {
   Address,
   DialHandler,
@@ -47,7 +48,7 @@ export class PlayedDial {
   /** A member welcomes us. */
   welcome(number: number): FakeLink {
     const node = { id: idOf(number), name: `node${number}`, address: "10.0.0.1:1" };
-    return this.answer({ type: "welcome", protocol: 1, node });
+    return this.answer({ type: "welcome", protocol: 1, version: CLUSTER_VERSION, node });
   }
 
   /** Nothing comes of it. */

@@ -1,4 +1,4 @@
-import type { JsonObject } from "../../../lib/base/core/mod.ts";
+import { CLUSTER_VERSION, type JsonObject } from "../../../lib/base/core/mod.ts";
 import { FrameDecoder, type Mode } from "../../../lib/base/wire/mod.ts";
 import { frame } from "../../support/feed.ts";
 
@@ -30,7 +30,13 @@ export class WireClient implements Disposable {
   /** Connects, and says hello as a client. */
   static async greet(port: number, hello: JsonObject = {}): Promise<WireClient> {
     const client = await WireClient.connect(port);
-    await client.send({ type: "hello", protocol: 1, role: "client", ...hello });
+    await client.send({
+      type: "hello",
+      protocol: 1,
+      version: CLUSTER_VERSION,
+      role: "client",
+      ...hello,
+    });
     const welcome = await client.receive();
     if (welcome?.["type"] !== "welcome") throw new Error(`Not let in: ${JSON.stringify(welcome)}`);
     return client;

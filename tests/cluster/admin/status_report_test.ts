@@ -18,7 +18,7 @@ Deno.test("status keeps its field layout, and each component adds its own sectio
   assertEquals(Object.keys(rest), [
     ...["id", "name", "address", "version", "cluster", "phase", "master", "term", "voters"],
     ...["copies", "disks", "notes", "health", "services", "tags", "profile", "uptimeMs"],
-    ...["counters", "policies", "routes", "events", "idle", "busy"],
+    ...["counters", "clusterVersion", "policies", "routes", "events", "idle", "busy"],
   ]);
   assertEquals([rest["idle"], rest["busy"]], [null, { jobs: 3 }]);
   assertEquals(members, { alive: 1, suspect: 0, dead: 0, left: 0, guest: 0 });

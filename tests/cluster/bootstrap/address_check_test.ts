@@ -4,7 +4,7 @@ import type { MembershipService } from "../../../lib/cluster/membership/mod.ts";
 import type { Node } from "../../../lib/mod.ts";
 import type { NodeContext } from "../../../lib/base/part/mod.ts";
 import type { NodeEvent } from "../../../lib/base/wire/mod.ts";
-import { DIAL_MS, Signal } from "../../../lib/base/core/mod.ts";
+import { CLUSTER_VERSION, DIAL_MS, Signal } from "../../../lib/base/core/mod.ts";
 import { ADDRESS_RECHECK_MS, ADDRESS_SILENCES } from "../../../lib/cluster/bootstrap/limits.ts";
 import { type House, idOf, Street } from "../../support/street.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -229,7 +229,10 @@ Deno.test("a few timeouts at startup do not mark a member as undialable", async 
 
 Deno.test("another node at the address fails the check, and checks end for gone or moved members", async () => {
   const node = { id: idOf(7), name: "eve", address: "10.0.0.0:8001" };
-  const stranger: House = { afterMs: 10, says: { type: "welcome", protocol: 1, node } };
+  const stranger: House = {
+    afterMs: 10,
+    says: { type: "welcome", protocol: 1, version: CLUSTER_VERSION, node },
+  };
   const { warned, pass } = checking([stranger]);
   assertEquals(await pass(100), [false]);
   assertStringIncludes(warned[0] ?? "", "eve listens there");

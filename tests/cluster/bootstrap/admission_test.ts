@@ -1,5 +1,6 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import {
+  CLUSTER_VERSION,
   ClusterError,
   INCARNATION_JUMP,
   type Json,
@@ -88,7 +89,10 @@ Deno.test("an address in use is verified by a dial, and a suspect holder makes t
     holder: { state },
   });
   const host = { id: FROM, name: "n", address: ASKED.address };
-  const here = { afterMs: 10, says: { type: "welcome", protocol: 1, node: host } };
+  const here = {
+    afterMs: 10,
+    says: { type: "welcome", protocol: 1, version: CLUSTER_VERSION, node: host },
+  };
   const table: [street: Street, verdicts: unknown[], comes: unknown][] = [
     [new Street([here]), [taken("ADDRESS_TAKEN", "alive")], "admitted"],
     // The holder itself answers, or nobody.
@@ -129,7 +133,15 @@ Deno.test("a refusal is sent and closes the connection; an internal error is not
       electorate: { mayVote: () => true },
     } as unknown as ConsensusService;
     const check = new AddressCheck(context, membership, {} as PeerPool);
-    const admission = new Admission(context, membership, consensus, check, () => undefined);
+    const version = { known: 8, read: () => Promise.resolve({ current: 8 }) };
+    const admission = new Admission(
+      context,
+      membership,
+      consensus,
+      check,
+      () => undefined,
+      version,
+    );
     const ask = (id: number) => admission.admit(connection, { type: "join", id, member: ASKED });
     const judging = ask(4);
     // One at a time: the judge may have to dial.

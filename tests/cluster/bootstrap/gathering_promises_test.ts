@@ -1,3 +1,4 @@
+import { CLUSTER_VERSION } from "../../../lib/base/core/mod.ts";
 import { assertEquals } from "@std/assert";
 import type { Message } from "../../../lib/base/core/mod.ts";
 import { ExpectBootstrap, GATHER } from "../../../lib/cluster/bootstrap/expect_bootstrap.ts";
@@ -84,7 +85,10 @@ Deno.test("progress names the holder of a node's promise only once that holder i
   assertEquals(node.promises(idOf(1)), false, "it may have founded");
   // Another process at its address: the first has ended.
   const next = { id: idOf(7), name: "next", address: "10.0.0.0:8001" };
-  node.houses[0] = { afterMs: 10, says: { type: "welcome", protocol: 1, node: next } };
+  node.houses[0] = {
+    afterMs: 10,
+    says: { type: "welcome", protocol: 1, version: CLUSTER_VERSION, node: next },
+  };
   node.houses[1] = GONE;
   await node.look();
   assertEquals(node.said.slice(2), ["2 of 3 nodes are here: self, next"]);

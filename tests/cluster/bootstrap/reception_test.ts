@@ -42,7 +42,7 @@ function doorOf(phase: string, isClosing = false) {
   const context = { phase, isClosing, self: { name: "ada" }, ports: { clock: new ManualClock() } };
   const bootstrap = {
     metItself: note("itself"),
-    checkRouteSupport: () => {},
+    checkVersion: () => {},
     seekers: { receive: note("seeker") },
   };
   const [others, warnings] = [{ dialled: note("stranger") }, { warn: note("warned") }];

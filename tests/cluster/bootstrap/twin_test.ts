@@ -1,6 +1,11 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { findTwin, isOfTwin, TwinWatch, watchFormer } from "../../../lib/cluster/bootstrap/twin.ts";
-import { ClusterError, type Message, type Ports } from "../../../lib/base/core/mod.ts";
+import {
+  CLUSTER_VERSION,
+  ClusterError,
+  type Message,
+  type Ports,
+} from "../../../lib/base/core/mod.ts";
 import { welcomeMessage } from "../../../lib/base/transport/handshake.ts";
 import { FakeLink } from "../../support/fake_link.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
@@ -112,7 +117,14 @@ Deno.test("a SELF refusal indicates a twin only if it comes from another process
 
 Deno.test("a moved node sends a hello to its former address whenever its twin runs there", async () => {
   const node = { id: SELF, name: "ada", address: "10.0.0.0:8001" };
-  const welcome: Message = { type: "welcome", protocol: 1, cluster: CLUSTER, node, life: EARLIER };
+  const welcome: Message = {
+    type: "welcome",
+    protocol: 1,
+    version: CLUSTER_VERSION,
+    cluster: CLUSTER,
+    node,
+    life: EARLIER,
+  };
   const table: [house: House, dials: number][] = [
     [{ afterMs: 10, says: welcome }, 2],
     [{ afterMs: 10 }, 1],

@@ -1,5 +1,6 @@
 import { assertEquals, assertThrows } from "@std/assert";
 import {
+  CLUSTER_VERSION,
   ClusterError,
   type JsonObject,
   type LinkFailure,
@@ -66,7 +67,7 @@ class Asking {
 
   #reply(link: FakeLink, message: Message, answer: (question: Message, asked: number) => Answer) {
     if (message.type === "hello") {
-      return link.receive({ type: "welcome", protocol: 1, node: MEMBER });
+      return link.receive({ type: "welcome", protocol: 1, version: CLUSTER_VERSION, node: MEMBER });
     }
     const reply = answer(message, this.links.length);
     if (reply === undefined) return;

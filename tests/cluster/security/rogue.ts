@@ -1,10 +1,12 @@
 import { assert, assertEquals } from "@std/assert";
 import {
+  CLUSTER_VERSION,
   formatAddress,
   type Link,
   type LinkFailure,
   type Message,
   parseAddress,
+  VERSION_TAG,
 } from "../../../lib/base/core/mod.ts";
 import { systemPorts } from "../../../lib/base/io/mod.ts";
 import { securedPorts } from "../../../lib/base/io/tls/mod.ts";
@@ -81,7 +83,8 @@ export class Rogue {
   async lurk(member: Node): Promise<{ heard: Message[]; stop: () => void }> {
     const heard: Message[] = [];
     const { id } = this.certificate;
-    const joining = { id, name: "rogue", tags: { "muster.folder": "yes" }, services: [] };
+    const tags = { "muster.folder": "yes", [VERSION_TAG]: `${CLUSTER_VERSION}` };
+    const joining = { id, name: "rogue", tags, services: [] };
     let incarnation = 1;
     const { address, stop } = this.listen((link, message) => {
       heard.push(message);

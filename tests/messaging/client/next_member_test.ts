@@ -1,7 +1,12 @@
 import { assert, assertEquals } from "@std/assert";
 import { KNOWN_MEMBERS } from "../../../lib/messaging/client/limits.ts";
 import { FailoverClient } from "../../../lib/messaging/client/mod.ts";
-import { type ClusterError, JOIN_MS, type Message } from "../../../lib/base/core/mod.ts";
+import {
+  CLUSTER_VERSION,
+  type ClusterError,
+  JOIN_MS,
+  type Message,
+} from "../../../lib/base/core/mod.ts";
 import { type Answers, PlayedMembers } from "../../support/played_members.ts";
 import { type House, idOf } from "../../support/street.ts";
 
@@ -12,6 +17,7 @@ const JOINING: House = {
   afterMs: 10,
   says: {
     type: "welcome",
+    version: CLUSTER_VERSION,
     protocol: 1,
     node: { id: idOf(7), name: "n", address: "10.0.0.0:8001" },
   },

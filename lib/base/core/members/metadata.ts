@@ -7,7 +7,7 @@ export const RESERVED_TAG_PREFIX = "muster.";
 /** Set while a replica's disk is stalled, so that it cannot count towards the quorum of a write. */
 export const BLOCKED_TAG = "muster.blocked";
 
-/** Tags that a user may give a node. Version 0.1.0 counts the reserved ones too. */
+/** Tags that a user may give a node. */
 export const USER_TAGS = 64;
 
 /** Bytes of a node's tags and services as JSON: what `METADATA_BYTES` bounds. */

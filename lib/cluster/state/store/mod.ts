@@ -135,6 +135,7 @@
  * | key changes within another table's command   | `staged_keys.ts`                           |
  * | the hold of a restored cluster               | `hold_table.ts`                            |
  * | the cluster's epoch; version gates           | `epoch_table.ts`, `feature_gate.ts`        |
+ * | the cluster version                          | `version_table.ts`                         |
  * | limits                                       | `limits.ts`                                |
  *
  * @module
@@ -216,3 +217,4 @@ export {
 } from "./watches.ts";
 export { compareKeys, type Keyed } from "./ordered_keys.ts";
 export * from "./hold_table.ts";
+export * from "./version_table.ts";

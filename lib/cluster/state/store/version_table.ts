@@ -1,0 +1,66 @@
+import {
+  CLUSTER_VERSION,
+  isInteger,
+  OLDEST_PEER_VERSION,
+  releaseOfVersion,
+} from "../../../base/core/mod.ts";
+import { bad } from "./checks.ts";
+import type { ReplicatedTable, TableKind } from "./replicated_table.ts";
+import {
+  malformed,
+  sectionOf,
+  type SnapshotContents,
+  type SnapshotSection,
+} from "./snapshot_chunk.ts";
+import { newerCluster } from "./table_registry.ts";
+
+/** Raises the cluster version. It never falls. */
+export interface VersionCommand {
+  readonly type: "version-raise";
+  readonly version: number;
+}
+
+const NAME = "version";
+
+/** The cluster version. An older replica stops at it, since it could misread what follows. */
+export const VERSION_TABLE: TableKind = {
+  name: NAME,
+  sections: [NAME],
+  commands: {
+    "version-raise": {
+      isRepeatable: true,
+      parse: ({ version }) => isInteger(version, 1) ? undefined : bad("A version is an integer"),
+    },
+  },
+  make: () => new VersionTable(),
+};
+
+/** Holds the cluster version. */
+export class VersionTable implements ReplicatedTable {
+  /** Until it is first raised, members of the previous release may exist. */
+  current: number = OLDEST_PEER_VERSION;
+
+  /** Throws `NEWER_CLUSTER` for a version above this release's. */
+  apply({ version }: VersionCommand): object {
+    this.#raise(version);
+    return { type: "done", changed: true };
+  }
+
+  /** One item: the version. */
+  snapshot(): SnapshotSection[] {
+    return [sectionOf(NAME, [this.current])];
+  }
+
+  /** Throws like `apply`. */
+  restore(contents: SnapshotContents): void {
+    for (const version of contents.of(NAME)) {
+      if (!isInteger(version, 1)) throw malformed("the cluster version");
+      this.#raise(version);
+    }
+  }
+
+  #raise(version: number): void {
+    if (version > CLUSTER_VERSION) throw newerCluster(`the version ${releaseOfVersion(version)}`);
+    this.current = Math.max(this.current, version);
+  }
+}
