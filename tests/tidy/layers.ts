@@ -9,6 +9,7 @@ export const PURE_PATHS: readonly string[] = [
   "lib/base/rpc/pending_calls.ts",
   "lib/base/simulation/",
   "lib/base/wire/",
+  "lib/cluster/bootstrap/join_machine.ts",
   "lib/cluster/consensus/raft/",
   "lib/cluster/membership/swim/",
   "lib/cluster/rehearsal/",

@@ -15,7 +15,8 @@ import { helloMessage, type LocalIdentity, resolveAll } from "../../base/transpo
 import type { BootstrapPlan } from "./bootstrap_plan.ts";
 import { type ForcedCluster, forceNewCluster, logEndIn, votersIn } from "./force_new_cluster.ts";
 import { parseJoined } from "./join.ts";
-import { type JoinAnswer, joinRound } from "./join_round.ts";
+import type { JoinAnswer } from "./join_machine.ts";
+import { joinRound } from "./join_round.ts";
 import type { KeptIdentity } from "./kept_identity.ts";
 import { FORCE_ASK_MS, FORCE_ASKS } from "./limits.ts";
 

@@ -12,6 +12,7 @@ import {
   type Ports,
   type Timer,
 } from "../../base/core/mod.ts";
+import type { JoinAnswer, Otherwise } from "./join_machine.ts";
 import { JOIN_AGAIN_MS } from "./limits.ts";
 import { dial, type DialAttempt, isName, type Welcome } from "../../base/transport/mod.ts";
 import { isOfTwin, runsElsewhere } from "./twin.ts";
@@ -26,10 +27,8 @@ export interface JoinPlan {
   hello: Message;
   /**
    * Builds the join request once connected, since the connection may reveal this node's address.
-   *
-   * @throws {ClusterError} if this node is incompatible with the member that welcomed it.
    */
-  request(link: Link, welcome: Welcome): Message;
+  request(link: Link): Message;
   /**
    * Called synchronously with the `joined` reply. It must take over the connection, since more
    * messages may follow in the same turn. If it throws, the reply is rejected and the connection is
@@ -40,12 +39,7 @@ export interface JoinPlan {
   isOver(): boolean;
   /** Reports the outcome of each attempt. */
   attempted(address: string, ok: boolean, message: string): void;
-  /**
-   * What the caller does if the node is not admitted: fail, create a cluster, or retry later. For
-   * the last two, one round without a reply is enough, except that a founder waits for busy
-   * addresses.
-   */
-  otherwise: "fail" | "found" | "ask-again";
+  otherwise: Otherwise;
 }
 
 /** A round's timeouts, and the state carried over from earlier rounds. */
@@ -58,28 +52,6 @@ export interface RoundTerms {
   silentSince?: Map<number, Millis>;
   /** The previous round's outcomes, used for addresses that do not answer before this one ends. */
   before?: readonly JoinAnswer[];
-}
-
-/** The outcome of a join at one address. */
-export type JoinAnswer =
-  | { outcome: "joined"; through: string }
-  /**
-   * No other node answered. `isCertain`: a quick retry would not change that. `isBusy`: the
-   * connection was accepted but silent, or the name does not resolve yet.
-   */
-  | { outcome: "no-answer"; reason: string; isCertain: boolean; isBusy?: true }
-  /** This process lacks permission to dial it, so a cluster may be there. */
-  | { outcome: "not-asked"; reason: string }
-  /** A node is there that may admit this one later. */
-  | { outcome: "not-yet"; reason: string; joining?: Joining }
-  /** The cluster refused permanently. */
-  | { outcome: "refused"; error: ClusterError };
-
-/** A node that refused because it is still joining. */
-export interface Joining {
-  node: unknown;
-  /** Whether it will create a cluster if it finds none. */
-  founds: boolean;
 }
 
 /** The failure of an address that has not answered when the round ends. */
@@ -302,12 +274,7 @@ function askToJoin(
       }
     },
   });
-  try {
-    link.send(plan.request(link, welcome));
-  } catch (error) {
-    timer.cancel();
-    failed(error);
-  }
+  link.send(plan.request(link));
   return timer;
 }
 
