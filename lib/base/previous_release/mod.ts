@@ -6,3 +6,4 @@
  * @module
  */
 export { ANNOUNCED_CAPABILITIES, ANNOUNCED_TAG, unstatedVersion } from "./capabilities.ts";
+export { ACCEPTS_NEEDS_RESTART, withVersionMarks } from "./deploys.ts";

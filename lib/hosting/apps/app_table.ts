@@ -2,7 +2,6 @@ import { isInteger, isJsonObject, type NodeId, utf8Bytes } from "../../base/core
 import {
   bad,
   CommandError,
-  featureGate,
   malformed,
   type ReplicatedTable,
   type SnapshotContents,
@@ -12,28 +11,16 @@ import {
 import { copiedVolume } from "./copies/mod.ts";
 import type { AppRecord, NamedMember } from "./records.ts";
 
-/** Guards the applications that use a field of version 0.5.0. */
-export const APP_FIELDS_GATE: TableKind = /* @__PURE__ */ featureGate("appfields");
-
-/** Likewise for version 0.6.0. */
-export const APP_FIELDS_0_6_GATE: TableKind = /* @__PURE__ */ featureGate("appfields6");
-
-/** Likewise for version 0.7.0. */
-export const APP_FIELDS_0_7_GATE: TableKind = /* @__PURE__ */ featureGate("appfields7");
-
-/** Likewise for version 0.8.0. */
-export const APP_FIELDS_0_8_GATE: TableKind = /* @__PURE__ */ featureGate("appfields8");
-
 /** A change of the release table. */
 export type AppCommand = WriteCommand | DrainCommand;
 
 /** A member that is drained. */
 export interface Drain extends NamedMember {
-  /** Set if it keeps the sites that it cannot forward. Members before 0.7.0 ignore that. */
+  /** Set if it keeps the sites that it cannot forward. */
   readonly keepSites?: true;
 }
 
-/** Drains a member, or ends that. `APP_FIELDS_GATE` must have been passed. */
+/** Drains a member, or ends that. */
 export interface DrainCommand extends Drain {
   /** The command's type. */
   readonly type: "apps-drain";
@@ -129,17 +116,13 @@ export class AppTable implements ReplicatedTable {
     }
   }
 
-  /** One item for each application and drain. Older versions refuse the section of drains. */
+  /** One item for each application and drain. */
   snapshot(): SnapshotSection[] {
     const section = (type: string, values: Iterable<object>) => {
       const items = [...values].map((item) => ({ item, bytes: utf8Bytes(JSON.stringify(item)) }));
       return { type, count: items.length, items };
     };
-    const apps = section("apps", this.apps.values());
-    // With etcd, which has no gates, the section also keeps them from ignoring these fields.
-    const isUsed = this.drains.size > 0 ||
-      this.apps.values().some(({ placements, maintenance }) => placements ?? maintenance);
-    return isUsed ? [apps, section("drains", this.drains.values())] : [apps];
+    return [section("apps", this.apps.values()), section("drains", this.drains.values())];
   }
 
   /** Fills the table from a snapshot. */

@@ -73,7 +73,7 @@ interface Relayed {
   readonly request: Json;
   readonly principal: string | null;
   readonly seesOutput: boolean;
-  /** Sent only if true. An older master, which knows no grants, then refuses the request. */
+  /** Set if the caller's token lacks `admin`. */
   readonly isRestricted?: boolean;
 }
 

@@ -5,18 +5,14 @@
 import type { CopyStatus } from "../../base/wire/mod.ts";
 import type { AppRecord } from "./records.ts";
 
-/** The `ONE_COPY` note of a PostgreSQL server whose scripts, from before 0.8.0, send no code. */
-export const OLD_ONE_COPY_NOTE =
-  "commits are acknowledged with one copy, until it has a synchronous standby";
-
 /** Whether a copy's note only says that it has no standby, which is expected on a first host. */
-export function hasOneCopyNote({ note, noteCode }: Pick<CopyStatus, "note" | "noteCode">): boolean {
-  return noteCode === "ONE_COPY" || note === OLD_ONE_COPY_NOTE;
+export function hasOneCopyNote({ noteCode }: Pick<CopyStatus, "noteCode">): boolean {
+  return noteCode === "ONE_COPY";
 }
 
 /** Whether the cluster has one host, and the application has lost nothing with another. */
 export function awaitsHosts(record: AppRecord, hosts: readonly unknown[]): boolean {
-  // Older masters did not set `wasRedundant`, but their rollouts name the hosts.
+  // Only the rollouts show the hosts of programs that run on every member.
   const hadOthers = record.wasRedundant ||
     record.rollouts.some(({ members }) => members.length > 1);
   return hosts.length === 1 && !hadOthers;
@@ -29,7 +25,7 @@ export function awaitsHosts(record: AppRecord, hosts: readonly unknown[]): boole
 export function hasOneCopyByChoice(
   record: AppRecord,
   hosts: readonly unknown[],
-  copies: readonly Pick<CopyStatus, "note" | "noteCode">[],
+  copies: readonly Pick<CopyStatus, "noteCode">[],
 ): boolean {
   const isAccepted = hosts.length === 1 && copies.length === 1 && copies.every(hasOneCopyNote);
   return isAccepted || awaitsHosts(record, hosts);

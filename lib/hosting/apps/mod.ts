@@ -45,10 +45,6 @@
  * @module
  */
 export {
-  APP_FIELDS_0_6_GATE,
-  APP_FIELDS_0_7_GATE,
-  APP_FIELDS_0_8_GATE,
-  APP_FIELDS_GATE,
   APP_TABLE,
   type AppCommand,
   type AppTable,

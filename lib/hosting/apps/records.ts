@@ -147,7 +147,7 @@ export interface VolumeRecord {
   readonly restoredAt?: number;
   /**
    * When a move or a replacement last ended, in Unix milliseconds, and the epoch after it. It is
-   * outdated in a later epoch, which a promotion or an older master may begin.
+   * outdated in a later epoch, which a promotion may begin.
    */
   readonly moved?: { readonly at: number; readonly epoch: number };
   /** Why the last move failed. */

@@ -3,9 +3,8 @@
  * whether it runs as its image's users, and with its images' own health checks. They are read back
  * from its releases and volumes.
  */
-import { ClusterError } from "../../base/core/mod.ts";
 import { type Application, hasImageUsers } from "./config/mod.ts";
-import { asksForImageCheck, isAnyChosen, type StoredChoices } from "./protocol/mod.ts";
+import { asksForImageCheck, type StoredChoices } from "./protocol/mod.ts";
 import { type AppRecord, hasVolumes, releaseOf } from "./records.ts";
 
 /** The choices that a file makes. */
@@ -31,15 +30,4 @@ export function storedChoicesOf(record: AppRecord): StoredChoices | undefined {
       : chosen?.hasImageUsers ?? false,
     imageChecks: chosen?.imageChecks ?? {},
   };
-}
-
-/** Refuses a deploy that would drop all stored choices, as one by a CLI before 0.8.0 does. */
-export function checkChoicesKept(record: AppRecord, application: Application): void {
-  const stored = storedChoicesOf(record);
-  if (stored === undefined || !isAnyChosen(stored) || isAnyChosen(choicesIn(application))) return;
-  throw new ClusterError(
-    "NOT_SUPPORTED",
-    `${record.name} has its image's users or health check, which this version of the muster ` +
-      "command would turn off: deploy with 0.8.0 or later",
-  );
 }

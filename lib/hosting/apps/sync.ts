@@ -22,7 +22,7 @@ export const STANDBY_SERVICE = "muster.apps-standby";
 export const PULL_SERVICE = "muster.apps-pull";
 /** A member's service that tells another how its proxy is reached: a `PeerContact`, or `null`. */
 export const CONTACT_SERVICE = "muster.apps-proxy";
-/** Among the reported tags of a member that isolates: an older master refuses a new field. */
+/** Among the reported tags of a member that isolates. */
 export const ISOLATES_TAG: string = `${RESERVED_TAG_PREFIX}isolates`;
 export { DEPLOYS_TAG } from "./protocol/mod.ts";
 
@@ -40,7 +40,7 @@ export interface SyncRequest {
   readonly waitMs: Millis;
   /** Its applications. */
   readonly reports: readonly AppReport[];
-  /** What is wrong with proxy ports. Absent if nothing is: an older master refuses the field. */
+  /** What is wrong with proxy ports. Absent if nothing is. */
   readonly portProblems?: readonly string[];
 }
 
@@ -52,8 +52,6 @@ export interface SyncReply {
   readonly assignments?: readonly Assignment[] | undefined;
   /** Set if the member may not vote. Without a copy of the log, it could not tell. */
   readonly isUntrusted?: boolean;
-  /** Whether a copy's report may have `needsRestart` and `noteCode`, which 0.7.0 refuses. */
-  readonly acceptsNeedsRestart?: boolean;
   /** The members to fetch files from. */
   readonly sources: readonly NodeId[];
   /** Sent with the assignments, if the member needs its proxy port. */

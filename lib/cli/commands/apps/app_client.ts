@@ -4,7 +4,7 @@ import {
   APPS_SERVICE,
 } from "../../../hosting/apps/protocol/mod.ts";
 import { FailoverClient } from "../../../messaging/client/mod.ts";
-import { ClusterError, type Json, type Millis } from "../../../base/core/mod.ts";
+import type { ClusterError, Json, Millis } from "../../../base/core/mod.ts";
 import type { ClusterTarget } from "../../access/with_client.ts";
 import { APP_REQUEST_MS } from "./limits.ts";
 
@@ -42,54 +42,12 @@ export class AppClient implements AsyncDisposable {
     // `follow` is a long poll: the master may wait this long for a rollout to change.
     const waitMs = request.op === "follow" ? request.waitMs : 0;
     const body = request as unknown as Json;
-    try {
-      const reply = await this.client.askMaster(APPS_SERVICE, body, {
-        timeoutMs,
-        signal,
-        onFailure,
-      }, waitMs);
-      return reply as unknown as AppReply<Request["op"]>;
-    } catch (error) {
-      if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") throw error;
-      const reason = "A member runs a version without deploys: upgrade the cluster first";
-      throw new ClusterError("NOT_READY", reason);
-    }
-  }
-
-  /**
-   * Like `ask`, for an operation that older versions lack. If a member is too old for it, the error
-   * advises an upgrade.
-   */
-  async askNew<
-    Request extends AppRequest<
-      | "drain"
-      | "leftovers"
-      | "lock-project"
-      | "maintenance"
-      | "project"
-      | "prune"
-      | "redirect"
-      | "end-redirect"
-    >,
-  >(
-    request: Request,
-    command: string = request.op,
-  ): Promise<AppReply<Request["op"]>> {
-    // The master's error names the members that are too old. It is saved because the client then
-    // fails over, perhaps to an old member, whose error says less.
-    let refusal: ClusterError | undefined;
-    try {
-      return await this.ask(request, undefined, undefined, (error) => {
-        if (error.details?.["missing"]) refusal = error;
-      });
-    } catch (cause) {
-      const { code, message } = ClusterError.from(cause);
-      // Older versions have no error code for an unknown operation, so the message must be matched.
-      if (code !== "BAD_REQUEST" || !message.startsWith('"op"')) throw cause;
-      const reason = `A member runs a version without muster ${command}: upgrade the cluster ` +
-        "first; muster status --cluster shows the versions";
-      throw refusal ?? new ClusterError("NOT_READY", reason, { cause });
-    }
+    const reply = await this.client.askMaster(APPS_SERVICE, body, {
+      timeoutMs,
+      signal,
+      onFailure,
+    }, waitMs);
+    return reply as unknown as AppReply<Request["op"]>;
   }
 
   /** Disconnects. */

@@ -119,7 +119,7 @@ async function listApps(session: AppSession, project: string | undefined): Promi
   if (project === undefined) return list;
   const apps = list.apps.filter((app) => app.project === project);
   // This throws unless the project is merely undeployed.
-  if (apps.length === 0) await findProject(session, project, "releases");
+  if (apps.length === 0) await findProject(session, project);
   return { ...list, apps };
 }
 

@@ -34,7 +34,6 @@ import {
   environmentNotes,
   type Environments,
   environmentWarnings,
-  explainOldMaster,
   showMergedFile,
 } from "./environment.ts";
 import { LocalFiles } from "./local_files.ts";
@@ -105,7 +104,7 @@ export async function deployRelease(
   const wanted = { ...local.application, ...images?.override };
   const request = { application: wanted as unknown as JsonObject, ...choices };
   if (isDryRun) showMergedFile(session, local);
-  let plan = await session.ask({ op: "plan", ...request }).catch(explainOldMaster);
+  let plan = await session.ask({ op: "plan", ...request });
   // Take `after` from the first plan, so that the master also detects a conflicting rollout that
   // starts during the pull or build.
   const { after } = plan;
@@ -208,7 +207,6 @@ function reportPlan(
 }
 
 function sayHostLoss(session: AppSession, { hostLoss }: DeployPlan): void {
-  if (hostLoss === undefined) return;
   session.facts["hostLoss"] = hostLoss as unknown as Json;
   for (const line of hostLoss.effects) session.say(line);
   const advice = hostLoss.advice.filter((line) => !hostLoss.effects.includes(line));

@@ -41,7 +41,7 @@ export const drainCommand: Command = {
     const node = args.positionals[0] as string;
     await using session = await AppSession.open(args, context);
     const view = args.isOn("undo")
-      ? await session.askNew({ op: "drain", node, undo: true })
+      ? await session.ask({ op: "drain", node, undo: true })
       : await drainMember(session, context, node, (line) => session.say(line), {
         limitMs: timeoutOf(args),
       });
@@ -61,7 +61,7 @@ export const drainCommand: Command = {
 export interface DrainOptions {
   /** How long to wait. The drain goes on afterwards. */
   readonly limitMs?: Millis | undefined;
-  /** Whether the member keeps the sites that it cannot forward, if the master supports that. */
+  /** Whether the member keeps the sites that it cannot forward. */
   readonly keepSites?: boolean;
 }
 
@@ -75,7 +75,7 @@ export async function drainMember(
 ): Promise<DrainView> {
   const { clock } = context.ports();
   const endAt = clock.now() + limitMs;
-  let view = await startDrain(session, node, keepSites);
+  let view = await session.ask({ op: "drain", node, keepSites });
   const { id, name } = view;
   const said = new Map<string, string>();
   while (view.moving.length > 0) {
@@ -96,18 +96,4 @@ export async function drainMember(
     print(legibleLine(`${program} cannot move: ${reason}`));
   }
   return view;
-}
-
-async function startDrain(
-  session: AppClient,
-  node: string,
-  keepSites: boolean,
-): Promise<DrainView> {
-  try {
-    return await session.askNew({ op: "drain", node, undo: false, ...keepSites && { keepSites } });
-  } catch (error) {
-    // A member before 0.7.0 rejects the field.
-    if (!keepSites || ClusterError.from(error).code !== "BAD_REQUEST") throw error;
-    return await startDrain(session, node, false);
-  }
 }

@@ -3,7 +3,6 @@
  * is a patch in `services.json` that is deployed as a separate application beside the base one.
  */
 import type { DeployPlan } from "../../../hosting/apps/protocol/mod.ts";
-import { ClusterError } from "../../../base/core/mod.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { CommandContext } from "../../context.ts";
 import { UsageError } from "../../exit_code.ts";
@@ -55,14 +54,4 @@ export function environmentWarnings({ environment }: Environments, plan: DeployP
     `It gets their traffic, and a deploy of ${base} will be refused: unless you want that, ` +
     'change them in "environments"',
   ];
-}
-
-/**
- * Rethrows the error of a plan request. An older master rejects the generated field
- * `environmentOf`, which the user never wrote, so that error is replaced with advice to upgrade.
- */
-export function explainOldMaster(cause: unknown): never {
-  if (!ClusterError.from(cause).message.startsWith("environmentOf is not a known")) throw cause;
-  const reason = "The master runs a version without environments: upgrade the cluster first";
-  throw new ClusterError("NOT_READY", reason, { cause, retryable: false });
 }

@@ -5,7 +5,6 @@ import {
   type ExecRequest,
   type ExecResult,
   type ExecStarted,
-  lacksWorkerExec,
 } from "../../../hosting/apps/protocol/mod.ts";
 import { ClusterError, diskMessageOf, type Json, OUTCOME_UNKNOWN } from "../../../base/core/mod.ts";
 import { openStream, type Stream } from "../../../base/streams/mod.ts";
@@ -84,7 +83,6 @@ export const execCommand: Command = {
     if (streams === undefined) throw new ClusterError("NOT_SUPPORTED", "No standard streams here");
     const request = requestOf(args, context, streams);
     return await withClient(args, context, async ({ client }) => {
-      if (request.worker && client.refusalOf("apps-0.8")) throw lacksWorkerExec(client.node.name);
       const call = { service: EXEC_SERVICE, body: request as unknown as Json };
       // A shell may be idle for hours. The connections notice a peer that has gone silent.
       const open = (options: object) => client.call({ ...call, ...options });
@@ -188,14 +186,8 @@ async function attend(
   try {
     return await Promise.race([print(), interrupted.promise]);
   } catch (error) {
-    const { code, message } = ClusterError.from(error);
-    if (started === undefined && code === "UNKNOWN_SERVICE") {
-      throw new ClusterError(
-        "NOT_SUPPORTED",
-        "That member runs a version without exec: upgrade it",
-      );
-    }
     if (started === undefined || detach) throw error;
+    const { code, message } = ClusterError.from(error);
     const outcome = `the command on ${started.member} is being stopped`;
     throw ClusterError.from({ code, message: `${message}; ${outcome}`, ...OUTCOME_UNKNOWN });
   }

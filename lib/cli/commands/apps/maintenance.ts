@@ -32,7 +32,7 @@ export const maintenanceCommand: Command = {
     const off = args.isOn("off");
     const { clock } = context.ports();
     await using session = await AppSession.open(args, context);
-    let view = await session.askNew({ op: "maintenance", app, off });
+    let view = await session.ask({ op: "maintenance", app, off });
     const endAt = clock.now() + (timeoutOf(args) ?? MAINTENANCE_WAIT_MS);
     while (unconfirmed(view).some(({ state }) => state !== "away") && clock.now() < endAt) {
       await sleep(clock, MAINTENANCE_CHECK_MS);

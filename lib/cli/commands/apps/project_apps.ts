@@ -16,16 +16,12 @@ export function appNamesOf({ apps, formerApps = [] }: ProjectView): string[] {
 /**
  * Reads a project for `muster COMMAND --project`.
  *
- * @throws {ClusterError} `APP_NOT_FOUND` with a suggestion, or `NOT_READY` in an older cluster.
+ * @throws {ClusterError} `APP_NOT_FOUND` with a suggestion.
  */
-export async function findProject(
-  client: AppClient,
-  project: string,
-  command: string,
-): Promise<ProjectView> {
+export async function findProject(client: AppClient, project: string): Promise<ProjectView> {
   // The master would reject a malformed name without a suggestion.
   if (PROJECT_NAME.test(project)) {
-    const view = await client.askNew({ op: "project", project }, `${command} --project`);
+    const view = await client.ask({ op: "project", project });
     if (appNamesOf(view).length > 0) return view;
   }
   const { apps } = await client.ask({ op: "list" });
@@ -46,7 +42,7 @@ export async function findProjectApps(
 ): Promise<string[]> {
   await using client = await AppClient.connect(target);
   try {
-    return appNamesOf(await findProject(client, project, command));
+    return appNamesOf(await findProject(client, project));
   } catch (cause) {
     const { code, message } = ClusterError.from(cause);
     if (code !== "NO_QUORUM" && code !== "TIMEOUT") throw cause;

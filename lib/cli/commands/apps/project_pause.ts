@@ -1,5 +1,5 @@
 /** Pauses applications in the cluster's state, so that not even a restarted member runs them. */
-import { ClusterError, sleep } from "../../../base/core/mod.ts";
+import { ClusterError, invariant, sleep } from "../../../base/core/mod.ts";
 import type { Pause, ProjectLock } from "../../../hosting/apps/protocol/mod.ts";
 import type { AppSession } from "./app_session.ts";
 import { PAUSE_CHECK_MS, PAUSE_WAIT_MS, ROLLOUT_OUTAGE_MS } from "./limits.ts";
@@ -46,10 +46,8 @@ export async function unpauseApp(session: AppSession, app: string): Promise<void
   await session.ask({ op: "pause", app, lock: lockOf(session), off: true }, ROLLOUT_OUTAGE_MS);
 }
 
-/** The session's lock, for a request that needs one. It throws in a cluster with older members. */
+/** The lock that `lockProject` has taken, for a request that needs one. */
 export function lockOf({ fence: { lock } }: AppSession): ProjectLock {
-  if (lock !== undefined) return lock;
-  const reason = "This needs a later version on a member: upgrade the cluster first; muster " +
-    "status --cluster shows the versions";
-  throw new ClusterError("NOT_READY", reason, { retryable: false });
+  invariant(lock !== undefined, "the project is locked");
+  return lock;
 }

@@ -133,16 +133,8 @@ async function restoreStatus(
   { session, requestMs }: Waiting,
 ): Promise<Pick<BackupStatus, "pending" | "progress">> {
   const patience = { timeoutMs: Math.min(requestMs, BACKUPS_REQUEST_MS) };
-  try {
-    return await session.client.askMaster(
-      BACKUPS_SERVICE,
-      { op: "status" },
-      patience,
-    ) as unknown as BackupStatus;
-  } catch (error) {
-    if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") throw error;
-    return { pending: [], progress: null };
-  }
+  const status = await session.client.askMaster(BACKUPS_SERVICE, { op: "status" }, patience);
+  return status as unknown as BackupStatus;
 }
 
 /** Returns what does not run. None is given up while another starts, which it may need. */

@@ -74,11 +74,7 @@ export const tunnelCommand: Command = {
           (options) => client.call({ service: EXEC_SERVICE, body, ...options }),
         );
       };
-      const found = await open("find").result.catch((cause) => {
-        if (!messageOf(cause).includes('Unknown field "tunnel"')) throw cause;
-        const reason = "A tunnel needs 0.5.0 on the members that it passes through: upgrade them";
-        throw new ClusterError("NOT_SUPPORTED", reason, { cause });
-      });
+      const found = await open("find").result;
       using listener = listen(Number(given ?? found.port));
       onAbort(over.signal, () => listener.close());
       const lost = new ClusterError("UNREACHABLE", `Lost the connection to ${client.node.name}`);

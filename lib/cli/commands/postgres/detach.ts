@@ -17,7 +17,7 @@ export const detachCommand: Command = {
   async run(args, context) {
     const [server = ""] = args.positionals;
     await using session = await AppSession.open(args, context);
-    const { app } = await session.askNew({ op: "end-redirect", server }, "postgres detach");
+    const { app } = await session.ask({ op: "end-redirect", server });
     session.say(`A deploy without "replicated" now runs ${app} again, without ${server}'s data`);
     if (args.isOn("json")) context.output.out(jsonLine({ server, app }));
     return EXIT.done;

@@ -39,7 +39,7 @@ export async function runOnProject(
   work: (run: ProjectRun) => Promise<string>,
 ): Promise<number> {
   await using session = await AppSession.open(args, context);
-  const unlocked = await findProject(session, project, command);
+  const unlocked = await findProject(session, project);
   const progress: Pick<ProjectRun, "done" | "remaining"> = { done: [], remaining: [] };
   const flagsToContinue: string[] = [];
   const started: string[] = [];

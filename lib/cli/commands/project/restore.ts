@@ -37,10 +37,11 @@ export function restoreProject(
   if (args.isOn("cancel") && other !== undefined) {
     throw new UsageError(`--cancel takes no ${args.sourceOf(other)}`);
   }
-  return runOnProject({ args, context, project }, "volume restore", (run) => {
-    lockOf(run.session);
-    return args.isOn("cancel") ? cancel(run) : restore(run, choice);
-  });
+  return runOnProject(
+    { args, context, project },
+    "volume restore",
+    (run) => args.isOn("cancel") ? cancel(run) : restore(run, choice),
+  );
 }
 
 /** The first application has the progress, since it is paused first and started last. */

@@ -6,7 +6,6 @@ import { ClusterError, isoTime } from "../../../base/core/mod.ts";
 import type { AppView, ProjectApp, ProjectChange } from "../../../hosting/apps/protocol/mod.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { CommandContext } from "../../context.ts";
-import { lockOf } from "../apps/mod.ts";
 import {
   checkRunnable,
   finishStep,
@@ -33,7 +32,6 @@ export function rollBackProject(
   return runOnProject({ args, context, project }, "rollback", async (run) => {
     const { session } = run;
     checkRunnable(run);
-    lockOf(session);
     const changed = lastDeployOf(run);
     const startedAt = Math.min(...changed.map(({ change }) => change.at));
     session.say(`The last deploy of ${project} began at ${isoTime(startedAt)}`);

@@ -30,7 +30,7 @@ export async function takeInventory(
   app: string,
   { timeoutMs = LIST_MS, ...scope }: InventoryOptions = {},
 ): Promise<Inventory> {
-  const asked = session.askNew({ op: "leftovers", app, ...scope }, "undeploy --purge");
+  const asked = session.ask({ op: "leftovers", app, ...scope });
   const leftovers = await withTimeout(session, timeoutMs, asked);
   const { isDeployed, after, servers } = leftovers;
   const unknown = silentLines(leftovers);

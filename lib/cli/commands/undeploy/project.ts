@@ -34,7 +34,7 @@ export class ProjectUndeploy {
 
   /** Undeploys every application, and lists the volumes that stay. Returns the exit code. */
   async undeploy(): Promise<number> {
-    const view = await findProject(this.#session, this.#project, "undeploy");
+    const view = await findProject(this.#session, this.#project);
     await using held = new AsyncDisposableStack();
     const planned = await this.#session.attempt(() => this.#plan(view, held));
     if (planned !== EXIT.done) return planned;
@@ -50,7 +50,7 @@ export class ProjectUndeploy {
 
   /** Lists the data, asks once, undeploys every application, and deletes. Returns the exit code. */
   async purge(): Promise<number> {
-    const view = await findProject(this.#session, this.#project, "undeploy");
+    const view = await findProject(this.#session, this.#project);
     await using held = new AsyncDisposableStack();
     const planned = await this.#session.attempt(() => this.#plan(view, held));
     if (planned !== EXIT.done) return planned;

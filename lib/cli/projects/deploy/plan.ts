@@ -3,12 +3,11 @@ import { ClusterError, type Json, type JsonObject } from "../../../base/core/mod
 import { suggestion } from "../../../base/core/shapes/mod.ts";
 import { jsonEquals } from "../../../cluster/state/store/mod.ts";
 import {
-  type Application,
+  asWritten,
   defaultVolumesOf,
   imagesOf,
   imageSourceName,
   programsOf,
-  withIsolationMark,
 } from "../../../hosting/apps/config/mod.ts";
 import {
   type AdviceDetails,
@@ -373,10 +372,9 @@ function differences(
 
 /** A file without what differs for other reasons: its images, and whether an admin deployed it. */
 function settingsOf(file: JsonObject): Json {
-  const marked = withIsolationMark(file as unknown as Application);
-  const programs = Object.entries(marked.programs)
-    .map(([name, program]) => [name, { ...program, image: null }]);
-  return { ...marked, image: null, programs: Object.fromEntries(programs) } as unknown as Json;
+  const programs = Object.entries(objectOf(asWritten(file)["programs"]))
+    .map(([name, program]) => [name, { ...objectOf(program), image: null }]);
+  return { ...file, image: null, programs: Object.fromEntries(programs) };
 }
 
 /** Why an application is deployed without such a difference, if it is. */

@@ -7,6 +7,7 @@ import {
   type NodeId,
   sleep,
 } from "../../../base/core/mod.ts";
+import { upgradedAgentFormat } from "../../../base/migrations/releases/mod.ts";
 import type { RouteRedirect } from "../../web/mod.ts";
 import type { CronDependencies } from "../cron/mod.ts";
 import type { KeptRelease } from "../disk_usage/mod.ts";
@@ -20,20 +21,15 @@ import type { AppRelays } from "./app_relays.ts";
 import type { AgentDependencies } from "./dependencies.ts";
 import { LocalApp } from "./local_app.ts";
 import type { LocalState } from "./local_state.ts";
-import { forOlderMaster } from "./program_reports.ts";
 import { Reconciler } from "./reconciler.ts";
 
 /** The version of the saved state. */
 const FORMAT = 1;
 /**
  * Its version once isolated processes can write the release directories. What they leave there must
- * never run outside a sandbox, so older versions have to refuse it.
+ * never run outside a sandbox.
  */
 const ISOLATED_FORMAT = 2;
-/** Added to either while it holds a placement or maintenance, which older versions would ignore. */
-const WITH_PLACEMENT = 2;
-/** Added while it holds a redirect or a pause. Ignoring either could write to outdated data. */
-const WITH_GUARDS = 8;
 
 /** Sends a report to the master. */
 export type Sync = (request: SyncRequest, timeoutMs: number, signal: AbortSignal) => Promise<Json>;
@@ -71,7 +67,6 @@ export class Agent {
   /** Whether the last report failed because the master is not trusted: see `trustedCalls`. */
   #ignoresMaster = false;
   #wasDrained = false;
-  #masterAcceptsNeedsRestart = false;
 
   /** Does nothing before `start`. */
   constructor(dependencies: Omit<AgentDependencies, "sources" | "save">, sync: Sync) {
@@ -86,12 +81,11 @@ export class Agent {
   /** Reads the saved state. */
   async load(): Promise<Record<string, LocalState>> {
     const saved = await this.#dependencies.store.load() ?? { format: FORMAT, apps: {} };
-    const { format, apps, peers, redirects }: Record<string, unknown> = isJsonObject(saved)
+    const { apps, peers, redirects, ...rest }: Record<string, unknown> = isJsonObject(saved)
       ? saved
       : {};
-    const plain = Number(format) > WITH_GUARDS ? Number(format) - WITH_GUARDS : format;
-    const isFormat = (base: number) => plain === base || plain === base + WITH_PLACEMENT;
-    if (![FORMAT, ISOLATED_FORMAT].some(isFormat) || !isJsonObject(apps)) {
+    const format = upgradedAgentFormat(rest["format"]);
+    if ((format !== FORMAT && format !== ISOLATED_FORMAT) || !isJsonObject(apps)) {
       const reason = "The applications in the data directory are from a newer version of Muster";
       throw new ClusterError("STORE_FAILED", reason);
     }
@@ -100,7 +94,7 @@ export class Agent {
     const states = apps as unknown as Record<string, LocalState>;
     if (format === this.#formatOf(states)) return states;
     // Without its sandbox, a release is installed again from the verified files.
-    if (isFormat(ISOLATED_FORMAT) && !this.#dependencies.isolates) {
+    if (format === ISOLATED_FORMAT && !this.#dependencies.isolates) {
       for (const state of Object.values(states)) state.installed = [];
     }
     await this.#write(states);
@@ -114,13 +108,7 @@ export class Agent {
   }
 
   #formatOf(apps: Record<string, LocalState>): number {
-    const states = Object.values(apps);
-    const plain = this.#dependencies.isolates && states.length > 0 ? ISOLATED_FORMAT : FORMAT;
-    const hasGuards = this.#redirects ?? states.some(({ pause }) => pause !== undefined);
-    const base = hasGuards ? plain + WITH_GUARDS : plain;
-    return states.some(({ running, isInMaintenance }) => running?.placement ?? isInMaintenance)
-      ? base + WITH_PLACEMENT
-      : base;
+    return this.#dependencies.isolates && Object.keys(apps).length > 0 ? ISOLATED_FORMAT : FORMAT;
   }
 
   /** Starts the saved applications, which needs no master, and then catches up. */
@@ -259,8 +247,7 @@ export class Agent {
   }
 
   #reports(): SyncRequest["reports"] {
-    const reports = [...this.#apps.values()].map(({ reconciler }) => reconciler.report());
-    return this.#masterAcceptsNeedsRestart ? reports : reports.map(forOlderMaster);
+    return [...this.#apps.values()].map(({ reconciler }) => reconciler.report());
   }
 
   #changed(): void {
@@ -292,7 +279,6 @@ export class Agent {
         if (this.#over.signal.aborted) return;
         failures = 0;
         this.#sources = reply.sources;
-        this.#masterAcceptsNeedsRestart = reply.acceptsNeedsRestart === true;
         if (reply.assignments !== undefined) {
           this.#setPeers(reply.peers);
           // Before the assignments, which may start the clients of a replaced database.
@@ -306,10 +292,6 @@ export class Agent {
         stamp = reply.stamp;
       } catch (error) {
         this.#ignoresMaster = error instanceof ClusterError && error.code === "NOT_PERMITTED";
-        // An older member may have become the master.
-        if (ClusterError.from(error).code === "BAD_REQUEST") {
-          this.#masterAcceptsNeedsRestart = false;
-        }
         // Without a master, everything keeps running as it is.
         if (signal.aborted) continue;
         await sleep(clock, failures++ < 4 ? DEPLOY_RETRY_MS : DEPLOY_TICK_MS, signal);

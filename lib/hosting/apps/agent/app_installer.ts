@@ -131,8 +131,7 @@ export class AppInstaller {
     // Browsers may therefore ask this member for the new assets while its hooks still run.
     await this.#indexAssets(release).catch(() => {});
     await this.#unpack(release, signal, options.source);
-    // A build with `outputs` has already run on one member. This does not test `release.built`,
-    // which a master of version 0.3.0 omits.
+    // A build with `outputs` has already run on one member.
     const shouldBuild = outputsOf(release.application).length === 0;
     const programs = this.#plans.eligible(release);
     const directory = await this.#prepareDirectory(deployment, programs, signal, {

@@ -3,7 +3,6 @@ import { workerRange } from "../../workers/configuration/mod.ts";
 import type { AppProgram } from "../config/mod.ts";
 import { REPLICA_READY_MS } from "../limits.ts";
 import type { ProgramReport } from "../placement/mod.ts";
-import type { AppReport } from "../rollout/mod.ts";
 
 /** Describes a program for placement. One without a view is being stopped. */
 export function programReport({ plan }: AppProgram, view: ProgramView | undefined): ProgramReport {
@@ -26,14 +25,4 @@ export function programReport({ plan }: AppProgram, view: ProgramView | undefine
     ...isFailing && { isFailing },
     ...(isStopped || workers) && { override },
   };
-}
-
-/** A report as a master before 0.8.0 accepts it. */
-export function forOlderMaster(report: AppReport): AppReport {
-  const programs = report.programs?.map((program) => {
-    if (program.copy === undefined) return program;
-    const { needsRestart: _needsRestart, noteCode: _noteCode, ...copy } = program.copy;
-    return { ...program, copy };
-  });
-  return programs === undefined ? report : { ...report, programs };
 }

@@ -16,7 +16,7 @@ import { IMAGE_DAEMON_START_MS } from "./limits.ts";
 import { isTcpServer } from "./private_ports.ts";
 import { releasePath } from "./release_paths.ts";
 import type { Application } from "./application.ts";
-import { marked } from "./version_marks.ts";
+import { asWritten } from "./stored_form.ts";
 
 /** A program of an application. */
 export interface AppProgram {
@@ -48,9 +48,9 @@ export interface CronOptions {
 
 /** An application's programs, in dependency order. */
 export function programsOf(application: Application): AppProgram[] {
-  const { programs, groups, env, volumes, image } = application;
+  const { programs, groups, env, volumes, image } = asWritten(application);
   const completed = image ? withImageCommands(programs) : programs;
-  const entries = Object.entries(marked(completed, [])).map(([name, entry]) => {
+  const entries = Object.entries(completed).map(([name, entry]) => {
     if (!isJsonObject(entry)) return [name, entry];
     // Defaults: a program that runs to completion takes no calls. One that may be a database could
     // lock its files, so it stops before its replacement starts.

@@ -18,7 +18,6 @@ import {
   type FieldTable,
   integer,
   milliseconds,
-  NULL,
   objectSchema,
   oneOf,
   patchSchema,
@@ -193,11 +192,9 @@ const QUEUE: Record<keyof QueueOptions, Described> = {
   },
   onePhase: {
     description: "The only resource that its jobs use, to commit them in one phase.",
-    since: "0.4.0",
   },
   replies: {
     description: "Which replies of `to` go to the queues that XATMI messages name.",
-    since: "0.6.0",
   },
   topics: {
     description: "Events that become jobs, as `{topic, body}`.",
@@ -264,7 +261,6 @@ function declarations(noun: string): Omit<Field<Record<string, never>>, "descrip
     schema: { type: "object", maxProperties: DECLARATIONS },
     expected: `an object with a field for each ${noun}, at most ${DECLARATIONS}`,
     default: {},
-    tolerated: NULL,
     isApplicationOnly: true,
     each: "value",
     names: { schema, expected: String(description), noun: `${noun} name` },
@@ -292,7 +288,6 @@ const BUILD_FIELDS: FieldTable<BuildOptions> = {
     }),
     description: "The files and directories that it creates, which all members then get.",
     isRequired: true,
-    since: "0.4.0",
     fault(outputs) {
       const paths = outputs.map(releasePath);
       if (paths.includes(undefined)) return "expected paths inside the release";
@@ -327,19 +322,16 @@ const NAMED_BACKUP_FIELDS: FieldTable<NamedBackup> = {
     ...oneOf("postgres", "mysql", "redis"),
     description: "The kind of server. `mysql` includes MariaDB, and `redis` includes Valkey.",
     isRequired: true,
-    since: "0.8.0",
   },
   port: {
     ...integer(1, 65_535),
     description: "Which of the server's ports in `names` to connect to.",
     whenAbsent: "the standard or only one, or else `tcp.port`",
-    since: "0.8.0",
   },
   directory: {
     ...string('a path in the volume, like "/var/lib/mysql/data"'),
     description: "The data directory of PostgreSQL, MySQL or MariaDB.",
     whenAbsent: "PostgreSQL's `PGDATA`, or else the volume's path",
-    since: "0.8.0",
   },
 };
 
@@ -359,7 +351,6 @@ const VOLUME_FIELDS: FieldTable<VolumeEntry> = {
     expected: `1, or an integer from 3 to ${VOLUME_COPIES}`,
     description: "Makes that many directories on different members, which a program with " +
       "`tcp.primary` replicates.",
-    since: "0.6.0",
     fault: (count) => count === 2 ? "writes would stop if either failed, so use 1 or 3" : undefined,
   },
   source: {
@@ -371,7 +362,6 @@ const VOLUME_FIELDS: FieldTable<VolumeEntry> = {
     ...string('a directory in the release, like "config"'),
     description: "With `image`: the directory whose files a new volume starts with.",
     whenAbsent: "what the image has at `path`",
-    since: "0.7.0",
   },
   backup: {
     schema: { ...COMMAND.schema, type: ["string", "array", "boolean", "object"] },
@@ -380,19 +370,16 @@ const VOLUME_FIELDS: FieldTable<VolumeEntry> = {
       "should put in it into `$MUSTER_BACKUP_DIR`, or `false` to leave it out of backups.",
     whenAbsent: "its files are backed up",
     fields: NAMED_BACKUP_FIELDS,
-    since: "0.5.0",
   },
   backupTimeoutMs: {
     ...milliseconds(1, BACKUP_COMMAND_MAX_MS),
     description: "The time limit of that command.",
     default: BACKUP_COMMAND_MS,
-    since: "0.5.0",
   },
   backupProgram: {
     ...string("the name of a program"),
     description: "The program whose image, variables and volumes that command gets.",
     whenAbsent: "those of a hook",
-    since: "0.8.0",
   },
   archive: {
     schema: { type: "object" },
@@ -401,7 +388,6 @@ const VOLUME_FIELDS: FieldTable<VolumeEntry> = {
       "`copies` and a `backup` command.",
     whenAbsent: "none",
     fields: ARCHIVE_FIELDS,
-    since: "0.7.0",
   },
 };
 
@@ -419,7 +405,6 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
       "project.",
     whenAbsent: "none",
     isApplicationOnly: true,
-    since: "0.7.0",
   },
   formerProject: {
     ...string('the name of a project, or "" for none', {
@@ -428,7 +413,6 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
     }),
     description: "Lets an admin's deploy move the application out of that project, with its data.",
     isApplicationOnly: true,
-    since: "0.7.0",
   },
   ...SERVICES_FIELDS,
   secrets: {
@@ -438,7 +422,6 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
     default: [],
     isApplicationOnly: true,
     hiddenValueAdvice: "set their values with muster secret",
-    since: "0.4.0",
   },
   uses: {
     ...strings(`at most ${USES} programs of other applications, like ["db/postgres"]`, {
@@ -448,7 +431,6 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
     description: "The programs with `tcp` whose private ports it connects to.",
     default: [],
     isApplicationOnly: true,
-    since: "0.5.0",
   },
   names: NAMES_FIELD,
   volumes: {
@@ -464,7 +446,6 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
     isApplicationOnly: true,
     each: "value",
     names: { ...APP_NAME, noun: "volume name" },
-    since: "0.4.0",
     fields: VOLUME_FIELDS,
   },
   standby: {
@@ -474,7 +455,6 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
       "first member fails. It needs `--isolate`.",
     default: false,
     isApplicationOnly: true,
-    since: "0.7.0",
     fields: STANDBY_FIELDS,
   },
   image: {
@@ -492,7 +472,6 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
       'members with `--user-pool`. With `"one"`, a single user owns every file.',
     default: "one",
     isApplicationOnly: true,
-    since: "0.8.0",
   },
   ephemeral: {
     ...strings('absolute paths in the image, like ["/var/cache"]', {
@@ -501,7 +480,6 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
     description: "With `image`: the paths of `VOLUME` whose files may be lost at every restart.",
     default: [],
     isApplicationOnly: true,
-    since: "0.6.0",
   },
   install: {
     ...HOOK,
@@ -549,13 +527,11 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
     expected: 'objects with lowercase names, like {"staging": {}}',
     description: "For each environment, what `muster deploy --environment` changes in this file.",
     isApplicationOnly: true,
-    since: "0.6.0",
   },
   environmentOf: {
     ...APP_NAME,
     description: "The application that this is an environment of; `--environment` sets it.",
     isApplicationOnly: true,
-    since: "0.6.0",
   },
 };
 

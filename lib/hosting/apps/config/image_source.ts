@@ -41,7 +41,6 @@ export const IMAGE_SOURCE_FIELD: Omit<Field<ImageSource>, "description"> = {
   schema: { ...PATH.schema, type: ["string", "object"], minProperties: 1 },
   expected: 'a reference like "node:24", or an object with either "archive" or "dockerfile"',
   isApplicationOnly: true,
-  since: "0.6.0",
   fields: {
     archive: { ...PATH, description: "A file from `docker save`, or an OCI archive." },
     dockerfile: {
@@ -53,13 +52,11 @@ export const IMAGE_SOURCE_FIELD: Omit<Field<ImageSource>, "description"> = {
       expected: "the path of a directory",
       description: "With `dockerfile`: the directory that the build can copy from.",
       default: ".",
-      since: "0.7.0",
     },
     target: {
       ...string('the name of a stage, like "production"', { pattern: "^\\w[\\w.-]{0,127}$" }),
       description: "With `dockerfile`: the stage to build.",
       whenAbsent: "the last",
-      since: "0.7.0",
     },
     args: {
       schema: {
@@ -72,7 +69,6 @@ export const IMAGE_SOURCE_FIELD: Omit<Field<ImageSource>, "description"> = {
       description: "With `dockerfile`: the build arguments. `null` takes the value from the " +
         "environment of `muster deploy`, and keeps it out of the release.",
       default: {},
-      since: "0.7.0",
     },
   },
   fault: (source) => typeof source === "string" ? referenceFault(source) : localFault(source),

@@ -7,7 +7,7 @@
  * | validating `services.json`                   | `read_application.ts`  |
  * | its programs, with their defaults            | `app_programs.ts`      |
  * | its hooks                                    | `hooks.ts`             |
- * | making older versions refuse a release       | `version_marks.ts`     |
+ * | what a stored release adds to its file       | `stored_form.ts`       |
  * | all of its fields, and its JSON Schema       | `fields.ts`            |
  * | validating a program with `cron`             | `cron_rules.ts`        |
  * | programs with `once`                         | `once_programs.ts`     |
@@ -41,7 +41,7 @@ export * from "./application.ts";
 export * from "./app_programs.ts";
 export { hasMigration, hookNotes, hookOf, HOOKS, outputsOf } from "./hooks.ts";
 export * from "./read_application.ts";
-export { needsIsolation, withIsolationMark } from "./version_marks.ts";
+export * from "./stored_form.ts";
 export { type Environment, readEnvironment } from "./environments.ts";
 export {
   APPLICATION_FIELDS,

@@ -1,6 +1,6 @@
 /**
- * Expands `"backup": {"database": NAME}` into a command. A release holds only the command, so older
- * members run it, and a deploy token's grant treats it like any other.
+ * Expands `"backup": {"database": NAME}` into a command. A release holds only the command, so a
+ * deploy token's grant treats it like any other.
  */
 import { posix } from "node:path";
 import { isJsonObject, isWithin, type JsonObject, shellQuoted } from "../../../base/core/mod.ts";
@@ -63,7 +63,7 @@ export function withBackupCommands(file: ApplicationFile): ExpandedFile {
     const server = serverOf(file, name, backup, wrong);
     const { command, env } = expansionOf(file, server, backup, wrong);
     if (env) expanded = withVariables(expanded, server.program, env);
-    // Version 0.7.0 has no `backupProgram`, so a release has it only if it makes a difference.
+    // A release has `backupProgram` only if it makes a difference.
     const program = differsFromHooks(expanded, server.program) && { backupProgram: server.program };
     const entry: VolumeEntry = { ...volume, backup: command, ...program };
     expanded = { ...expanded, volumes: { ...expanded.volumes, [name]: entry } };

@@ -60,7 +60,6 @@ export const NAMES_FIELD: Field<Names | undefined> = {
     }),
     noun: "host name",
   },
-  since: "0.7.0",
   fields: NAME_FIELDS,
 };
 

@@ -3,9 +3,9 @@
  * whose files are the scripts that run Patroni.
  *
  * A variable in the application's `env` marks such a release, and holds the scripts' revision.
- * Older members would refuse a field of its own, whereas they store any variable.
  */
 import { VERSION } from "../../../base/core/mod.ts";
+import { scriptsRevisionIn } from "../../../base/migrations/releases/mod.ts";
 import type { Application } from "./application.ts";
 
 /** The secret from which `muster postgres link` derives each application's password. */
@@ -20,7 +20,7 @@ export const POSTGRES_MARK: Readonly<Record<string, string>> = {
   [REVISION_VARIABLE]: String(SCRIPTS_REVISION),
 };
 
-/** The message of such a release. Versions before 0.8.0 parse it, so its form must stay. */
+/** The message of such a release. */
 export const POSTGRES_MESSAGE: string = `muster postgres ${VERSION}, scripts ${SCRIPTS_REVISION}`;
 
 /** What decides whether a stored release is a database's. */
@@ -52,12 +52,5 @@ export function postgresUpdateNote(live: MarkedRelease): string | undefined {
 function scriptsRevisionOf({ application, message }: MarkedRelease): number | undefined {
   if (!hasDatabaseLayout(application)) return undefined;
   const revision = application.env?.[REVISION_VARIABLE];
-  return revision === undefined ? revisionInOlderMessage(message) : Number(revision);
-}
-
-/** Before 0.8.0, only its deploy message marked a database's release. */
-function revisionInOlderMessage(message: string): number | undefined {
-  if (!message.startsWith("muster postgres")) return undefined;
-  // Muster 0.6.0 wrote no revision. Its scripts are revision 1.
-  return Number(/, scripts (\d+)/.exec(message)?.[1] ?? 1);
+  return revision === undefined ? scriptsRevisionIn(message) : Number(revision);
 }

@@ -44,7 +44,21 @@ import { checkVolumes } from "./volume_rules.ts";
 import { type Application, isAppName } from "./application.ts";
 import { type AppProgram, programsOf, usesEtcd } from "./app_programs.ts";
 import { HOOKS, isBuildOnce, outputsOf } from "./hooks.ts";
-import { marked, MARKS, SEED_MARK } from "./version_marks.ts";
+
+/** The top-level fields that are stored only if they differ from their default. */
+const OPTIONAL_FIELDS = [
+  "env",
+  "secrets",
+  "volumes",
+  "uses",
+  "names",
+  "environmentOf",
+  "image",
+  "runtime",
+  "users",
+  "standby",
+  "project",
+] as const;
 
 /**
  * Validates an application's `services.json`, except what {@linkcode checkSchedules} checks.
@@ -52,17 +66,11 @@ import { marked, MARKS, SEED_MARK } from "./version_marks.ts";
  * @throws {TypeError} naming the field, its value and the rule that it breaks.
  */
 export function readApplication(given: unknown): Application {
-  const unmarked: unknown = isJsonObject(given) && isJsonObject(given["programs"])
-    ? { ...given, programs: marked(given["programs"], []) }
-    : given;
-  checkFile(unmarked);
-  const file = withBackupCommands(unmarked);
+  checkFile(given);
+  const file = withBackupCommands(given);
   const top = new FieldReader(APPLICATION_FIELDS, file, inFile);
   const { name, hookTimeoutMs } = file;
-  // A *mark* is a field added to every program, so that a version without a feature refuses it.
-  const used = (Object.keys(MARKS) as (keyof typeof MARKS)[]).filter((field) => isUsed(top, field));
-  const marks: string[] = used.map((field) => MARKS[field]);
-  if (Object.values(file.volumes ?? {}).some(({ seed }) => seed)) marks.push(SEED_MARK);
+  const used = OPTIONAL_FIELDS.filter((field) => isUsed(top, field));
   const hooks = HOOKS.flatMap((hook) => {
     const given = file[hook];
     if (file.image && hook === "migrate" && typeof given === "string") {
@@ -71,7 +79,7 @@ export function readApplication(given: unknown): Application {
     return given ? [[hook, isBuildOnce(given) ? given : commandWords(given)]] : [];
   });
   const programs = withDomainsExpanded(file.programs);
-  // `$schema` and `environments` are left out, so that older members accept the result.
+  // `$schema` and `environments` are left out: a change of them changes no release.
   const application = {
     name,
     ...Object.fromEntries(used.map((field) => [field, file[field]])),
@@ -79,10 +87,7 @@ export function readApplication(given: unknown): Application {
     ...file.ephemeral?.length && { ephemeral: file.ephemeral },
     ...file.formerProject !== undefined && { formerProject: file.formerProject },
     ...hookTimeoutMs !== undefined && { hookTimeoutMs },
-    programs: marked(
-      withPortableSizes(file.standby ? withForwarding(programs) : programs),
-      marks,
-    ),
+    programs: withSizesInBytes(file.standby ? withForwarding(programs) : programs),
     groups: top.value("groups"),
     queues: top.value("queues"),
     schedules: top.value("schedules"),
@@ -136,8 +141,7 @@ export function readApplication(given: unknown): Application {
   throw new TypeError(`The file has ${bytes} bytes of JSON; the limit is ${APPLICATION_BYTES}`);
 }
 
-/** Whether a top-level field differs from its default, and so is stored. */
-function isUsed(top: FieldReader<ApplicationFile>, field: keyof typeof MARKS): boolean {
+function isUsed(top: FieldReader<ApplicationFile>, field: typeof OPTIONAL_FIELDS[number]): boolean {
   if (field === "standby") return Boolean(top.given.standby);
   if (field === "users") return hasImageUsers(top.given);
   return Object.keys(top.value(field) ?? {}).length > 0;
@@ -216,12 +220,12 @@ function checkOutputs(application: Application): void {
   }
 }
 
-/** Rewrites a `maxMemory` as a number of bytes if version 0.4.0 could not parse its unit. */
-function withPortableSizes(programs: Readonly<Record<string, ProgramEntry>>): JsonObject {
+/** A release holds a `maxMemory` as bytes, unless its unit is a plain K, M or G. */
+function withSizesInBytes(programs: Readonly<Record<string, ProgramEntry>>): JsonObject {
   const entries = Object.entries(programs).map(([name, program]) => {
     const size = String(program.maxMemory ?? 0);
-    const isKnown = /^[\d.]+[KMG]?B?$/i.test(size);
-    return [name, isKnown ? program : { ...program, maxMemory: parseSize(size) }];
+    const isPlain = /^[\d.]+[KMG]?B?$/i.test(size);
+    return [name, isPlain ? program : { ...program, maxMemory: parseSize(size) }];
   });
   return Object.fromEntries(entries);
 }

@@ -1,10 +1,4 @@
-import {
-  capabilitiesIn,
-  ClusterError,
-  type Json,
-  lacksAdmin,
-  type NodeId,
-} from "../../../base/core/mod.ts";
+import { ClusterError, type Json, lacksAdmin, type NodeId } from "../../../base/core/mod.ts";
 import type { HostNode } from "../../../base/part/mod.ts";
 import type { ServedCall } from "../../../base/rpc/mod.ts";
 import { STREAM_TIMEOUT_MS } from "../../../base/streams/mod.ts";
@@ -13,7 +7,6 @@ import {
   type AppView,
   checkVotersIsolate,
   EXEC_SERVICE,
-  lacksWorkerExec,
   parseExecRequest,
 } from "../protocol/mod.ts";
 import { COMMAND_SERVICE, ISOLATED_COMMAND_SERVICE } from "../sync.ts";
@@ -31,7 +24,7 @@ export async function relayCommand(
   body: Json,
   { rights, principal, pipe, signal }: ServedCall,
 ): Promise<Json> {
-  const { app, program, member, tunnel, worker } = parseExecRequest(body);
+  const { app, program, member, tunnel } = parseExecRequest(body);
   if (pipe === undefined) throw new ClusterError("BAD_REQUEST", `${EXEC_SERVICE} is a stream`);
   const isRestricted = lacksAdmin(rights);
   if (isRestricted && show !== undefined) checkMembers(await show(app));
@@ -42,21 +35,12 @@ export async function relayCommand(
     ? node.self
     : await chooseOnceReported(node.ports.clock, { program, self: node.id, signal }, () =>
       show(app));
-  if (worker !== undefined) {
-    const { tags, services } = membership.directory.findOnly(id);
-    if (!capabilitiesIn(tags, services).includes("apps-0.8")) throw lacksWorkerExec(name);
-  }
   // The other member logs the command line, but it may not be trusted to.
   const request = `${tunnel ? `tunnel ${app}/${program}` : `exec ${app}`} on ${name}`;
   node.events.emit({ event: "action", principal: principal ?? null, request, status: 202 });
   const service = isRestricted ? ISOLATED_COMMAND_SERVICE : COMMAND_SERVICE;
   const call = { service, body, principal, pipe, signal };
-  try {
-    return await rpc.client.call(id as NodeId, { ...call, timeoutMs: STREAM_TIMEOUT_MS });
-  } catch (error) {
-    if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") throw error;
-    throw new ClusterError("NOT_SUPPORTED", `${name} runs a version without exec: upgrade it`);
-  }
+  return await rpc.client.call(id as NodeId, { ...call, timeoutMs: STREAM_TIMEOUT_MS });
 }
 
 /** What a command leaves in a build cache or a shared volume can reach the other members. */

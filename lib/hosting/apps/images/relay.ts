@@ -12,7 +12,13 @@ import {
 } from "../../../base/core/mod.ts";
 import type { MemberCalls, ServedCall } from "../../../base/rpc/mod.ts";
 import { STREAM_TIMEOUT_MS } from "../../../base/streams/mod.ts";
-import { imageFor, imageSourceName, parseReference, readApplication } from "../config/mod.ts";
+import {
+  asWritten,
+  imageFor,
+  imageSourceName,
+  parseReference,
+  readApplication,
+} from "../config/mod.ts";
 import {
   type DeployPlan,
   IMAGES_SERVICE,
@@ -57,7 +63,7 @@ export async function relayImageRequest(
       timeoutMs: STREAM_TIMEOUT_MS,
     });
   if (op === "architecture") return await send(null);
-  const application = readApplication(planRequest.application);
+  const application = readApplication(asWritten(planRequest.application));
   const source = imageFor(application, program)?.source;
   if (typeof source !== "string") {
     throw new ClusterError("BAD_REQUEST", `${plan.app} has no image from a registry`);

@@ -10,6 +10,7 @@ import {
   sleep,
 } from "../../../base/core/mod.ts";
 import type { NodeContext } from "../../../base/part/mod.ts";
+import { ACCEPTS_NEEDS_RESTART } from "../../../base/previous_release/mod.ts";
 import type { AppSecrets, SecretVersions } from "../../secrets/mod.ts";
 import type { AgreedTable } from "../../../cluster/state/mod.ts";
 import type { AppCommand, AppTable } from "../app_table.ts";
@@ -34,7 +35,7 @@ import { directoryOf } from "../peers/mod.ts";
 import { routeRedirects, withoutObsoleteRedirect } from "../redirects.ts";
 import type { SyncReply } from "../sync.ts";
 import { Moves, movingVolume } from "../volumes/mod.ts";
-import { declaredByOthers, gatesFor, usedPorts, withFittingOutput } from "./checks/mod.ts";
+import { declaredByOthers, usedPorts, withFittingOutput } from "./checks/mod.ts";
 import { Assessment, criticalVoters, membersBehind } from "./status/mod.ts";
 import { CopyKeeper, obsoleteDrains, Placer, Roster, surveyGroups } from "./members/mod.ts";
 import { declare } from "./declarations.ts";
@@ -86,8 +87,6 @@ export class Driver {
   #turn: Promise<unknown> = Promise.resolve();
   readonly #waits = new Map<string, Wait>();
   readonly #moves: Moves;
-  /** The records whose gates have been passed. */
-  readonly #gated = new WeakSet<AppRecord>();
 
   /** Works until `over` aborts. */
   constructor(dependencies: MasterDependencies, over: AbortSignal) {
@@ -245,7 +244,7 @@ export class Driver {
     return {
       stamp,
       sources,
-      acceptsNeedsRestart: true,
+      ...ACCEPTS_NEEDS_RESTART,
       ...!this.roster.isTrusted(from) && { isUntrusted: true },
       ...stamp !== known && { assignments, ...peers && { peers }, ...redirects && { redirects } },
     };
@@ -352,25 +351,7 @@ export class Driver {
     }
   }
 
-  /**
-   * A replica that has been down since the election has not reported which gates it knows. That
-   * must not hold up deploys, so the gate is passed once it is back.
-   */
-  async #passGates(record: AppRecord): Promise<void> {
-    const { log } = this.#dependencies.state;
-    try {
-      for (const gate of gatesFor(record)) {
-        log?.checkKnown(gate);
-        await log?.enable(gate);
-      }
-      this.#gated.add(record);
-    } catch (error) {
-      if (!(error instanceof ClusterError) || error.code !== "NOT_READY") throw error;
-    }
-  }
-
   async #step(record: AppRecord): Promise<void> {
-    if (!this.#gated.has(record)) await this.#passGates(record);
     const { lock } = record.pause ?? {};
     if (lock && await fencingTokenOf(this.#dependencies.state, lock) === undefined) {
       // A request that has found the lock still held commits before the programs start again.

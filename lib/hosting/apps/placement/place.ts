@@ -46,9 +46,8 @@ export function place(input: PlacementInput): Placement | undefined {
       entries.set(...entry);
     }
   }
-  // Members report on their programs only while they have a placement, which 0.4.0 cannot read.
-  const needsReports = drained.length > 0 ||
-    programs.some(isReported);
+  // Members report on their programs only while they have a placement.
+  const needsReports = drained.length > 0 || programs.some(isReported);
   return entries.size > 0 || needsReports ? Object.fromEntries(entries) : undefined;
 }
 

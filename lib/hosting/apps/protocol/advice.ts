@@ -58,7 +58,7 @@ export interface PlanRemarks {
   readonly appAdvice: Readonly<Record<string, readonly Remark[]>>;
 }
 
-/** The `details` with which a deploy's errors say what to do. Absent before 0.8.0. */
+/** The `details` with which a deploy's errors say what to do. */
 export type AdviceDetails = {
   /** Its `text` is the part of the error's message that gives this advice. */
   readonly advice?: Advice;

@@ -1,4 +1,4 @@
-import { ClusterError, type TerminalWindow } from "../../../base/core/mod.ts";
+import type { TerminalWindow } from "../../../base/core/mod.ts";
 import {
   array,
   boolean,
@@ -21,10 +21,7 @@ export interface ExecRequest {
   readonly command: readonly string[];
   /** The program whose environment it gets; by default the application's. */
   readonly program?: string | undefined;
-  /**
-   * Runs it inside a running worker of `program`: by default any, and as the worker's own user.
-   * It needs the capability `apps-0.8`.
-   */
+  /** Runs it inside a running worker of `program`: by default any, and as the worker's user. */
   readonly worker?:
     | { readonly number?: number | undefined; readonly user?: string | undefined }
     | undefined;
@@ -111,11 +108,6 @@ export function parseExecRequest(body: unknown): ExecRequest {
   if (tunnel !== undefined) program(target, "The program");
   else if (stop === undefined) program(command[0], "The command");
   return body as ExecRequest;
-}
-
-/** The error for a member that would refuse `ExecRequest.worker` as an unknown field. */
-export function lacksWorkerExec(member: string): ClusterError {
-  return new ClusterError("NOT_SUPPORTED", `${member} runs a version without --worker: upgrade it`);
 }
 
 /** Validates a chunk from the caller, or throws `BAD_REQUEST`. */

@@ -21,7 +21,7 @@ export function usesImageCheck({ programs }: { readonly programs?: unknown }): b
   return entries.filter(isJsonObject).some(asksForImageCheck);
 }
 
-/** An image's record as versions before 0.8.0 accept it. */
+/** An image's record for a release in which no program asks for its check. */
 export function withoutCheck(image: ReleaseImage): ReleaseImage {
   const { healthcheck: _healthcheck, ...config } = image.config;
   return { ...image, config };

@@ -33,10 +33,10 @@ export interface ImageRequest {
   readonly login?: string;
   /**
    * Applications that have just pulled the same image. Their layers are reused if the caller may
-   * deploy them too. Members before 0.8.0 refuse the field.
+   * deploy them too.
    */
   readonly sameAs?: readonly string[];
-  /** The program whose own image is meant. Members before 0.8.0 refuse the field. */
+  /** The program whose own image is meant. */
   readonly program?: string;
 }
 

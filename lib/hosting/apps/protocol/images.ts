@@ -20,7 +20,7 @@ export interface ImageConfig {
   readonly volumes: readonly string[];
   /** Whether it has a `HEALTHCHECK`. */
   readonly hasHealthcheck: boolean;
-  /** Recorded only if a program asks for it, since versions before 0.8.0 refuse the field. */
+  /** Recorded only if a program asks for it. */
   readonly healthcheck?: ImageCheck;
 }
 

@@ -238,7 +238,7 @@ export const APP_OPERATIONS = {
     description: "Describes a project's applications, also undeployed ones that have left data.",
     request: object({ project }),
     reply: reply<ProjectView>(
-      "`{apps, formerApps, hosts, isUpgrading, canStoreSecrets, freeApps}`",
+      "`{apps, formerApps, hosts, canStoreSecrets, freeApps}`",
     ),
     rights: ["see"],
   }),

@@ -379,14 +379,14 @@ export interface DeployPlan {
   readonly queues: Changes;
   /** The schedules, likewise. */
   readonly schedules: Changes;
-  /** Likely mistakes in the file. Absent if the master is older than 0.5.0. */
-  readonly warnings?: readonly string[];
-  /** What the loss of a host would do. Absent if the master is older than 0.7.0. */
-  readonly hostLoss?: HostLossView;
+  /** Likely mistakes in the file. */
+  readonly warnings: readonly string[];
+  /** What the loss of a host would do. */
+  readonly hostLoss: HostLossView;
   /** What an operator should know, such as which members are not approved. */
   readonly notes: readonly string[];
-  /** The notes, warnings and advice as data. Absent if the master is older than 0.8.0. */
-  readonly remarks?: PlanRemarks;
+  /** The notes, warnings and advice as data. */
+  readonly remarks: PlanRemarks;
 }
 
 /** What one `resume` request has done. Items are `queue:NAME` or `schedule:NAME`. */

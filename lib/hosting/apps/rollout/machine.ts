@@ -261,7 +261,7 @@ function collect(record: AppRecord, rollout: Rollout, observed: Observed): Rollo
       if (error !== undefined) return failure(error, output);
       if (state === "building") {
         const { pending } = rollout;
-        if (!built || !pending) return failure("its version cannot share outputs: upgrade it");
+        if (!built || !pending) return failure("it reported no outputs");
         const origin = { uploaded: pending.files.id, platform: built.platform };
         withOutputs = { pending: { ...pending, files: built.files, built: origin }, source: id };
       }

@@ -44,9 +44,6 @@ export interface ValueType {
 /** The kinds of program that have defaults of their own. */
 export type ProgramKind = "daemon" | "web";
 
-/** The versions that have added fields since 0.3.0, the first that stored applications. */
-export type FieldVersion = "0.4.0" | "0.5.0" | "0.6.0" | "0.7.0" | "0.8.0";
-
 /** One field of `services.json`. */
 export interface Field<Value = unknown> extends ValueType {
   /** One sentence for the reference page and editors, in Markdown. */
@@ -63,18 +60,12 @@ export interface Field<Value = unknown> extends ValueType {
   readonly whenAbsent?: string;
   /** Whether `--services` and `serve()` refuse it, and so everything in it. */
   readonly isApplicationOnly?: true;
-  /** The version that added it. Older ones must refuse a cluster whose applications use it. */
-  readonly since?: FieldVersion;
-  /** Set if `since` applies only to these values, because the field itself is older. */
-  readonly newValues?: ValueSchema;
   /** The flag of `muster serve` that sets it. */
   readonly flag?: string;
   /** Set if errors must not show its value. They give this advice instead. */
   readonly hiddenValueAdvice?: string;
   /** Explains why a string, or one in an array, is invalid. It refuses nothing by itself. */
   readonly mistakes?: readonly Mistake[];
-  /** Undocumented values that released versions accept, and that therefore stay valid. */
-  readonly tolerated?: ValueSchema;
   /** The fields of the object that it holds, or with `each`, of every such object. */
   readonly fields?: FieldTable;
   /** Set if it holds several objects: as an array's items, or as an object's values. */
@@ -114,25 +105,6 @@ export function listFields(table: FieldTable): ListedField[] {
   });
 }
 
-/** A use of a field that older versions lack. */
-export interface VersionedField {
-  /** The names of the fields that contain it, and then its own. */
-  readonly path: readonly string[];
-  /** The version that added it. */
-  readonly since: FieldVersion;
-}
-
-/** The fields with `since` that a valid object uses, at any depth. */
-export function versionedFields(table: FieldTable, given: unknown): VersionedField[] {
-  return Object.entries(isJsonObject(given) ? given : {}).flatMap(([name, value]) => {
-    const { since, newValues = {}, fields, each } = table[name] ?? {};
-    const objects: unknown[] = each === undefined ? [value] : Object.values(value ?? {});
-    const nested = fields ? objects.flatMap((object) => versionedFields(fields, object)) : [];
-    const own = since !== undefined && conforms(value, newValues) ? [{ path: [], since }] : [];
-    return [...own, ...nested].map(({ path, since }) => ({ path: [name, ...path], since }));
-  });
-}
-
 /** Whether a value is valid under a schema. */
 export function conforms(value: unknown, schema: ValueSchema): boolean {
   const isWithin = (size: number, low = -Infinity, high = Infinity) => size >= low && size <= high;
@@ -164,9 +136,6 @@ function hasType(value: unknown, type: string): boolean {
 
 /** `true` or `false`. */
 export const BOOLEAN: ValueType = { schema: { type: "boolean" }, expected: "true or false" };
-
-/** For `tolerated`: `null`, which counts as absent. */
-export const NULL: ValueSchema = { type: "null" };
 
 /** An integer in an inclusive range. */
 export function integer(minimum: number, maximum: number = Number.MAX_SAFE_INTEGER): ValueType {

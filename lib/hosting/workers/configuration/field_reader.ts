@@ -79,11 +79,14 @@ export function checkFields<Values>(
 }
 
 function checkValue(field: Field, value: unknown, place: string): void {
-  const { schema, tolerated, expected, hiddenValueAdvice: advice } = field;
-  if (conforms(value, schema) || (tolerated !== undefined && conforms(value, tolerated))) {
-    const fault = value === null ? undefined : field.fault?.(value as object);
+  const { schema, expected, hiddenValueAdvice: advice } = field;
+  if (conforms(value, schema)) {
+    const fault = field.fault?.(value as object);
     if (fault === undefined) return;
     throw wrongValue(place, value, fault + mistakeHint(field, value));
+  }
+  if (value === null && !field.isRequired) {
+    throw wrongValue(place, value, `expected ${expected}; for the default, leave it out`);
   }
   const part = partAtFault(value, schema);
   const hint = part === undefined ? "" : `; check ${shown(part)}`;

@@ -52,7 +52,6 @@ import {
   type FieldTable,
   integer,
   milliseconds,
-  NULL,
   object,
   oneOf,
   string,
@@ -213,7 +212,6 @@ export const HEALTHCHECK_FIELDS: FieldTable<HealthcheckEntry> = {
     description: "Takes each absent field from the image's `HEALTHCHECK`, or else from Docker's " +
       "defaults. A string runs in the image's `SHELL`.",
     whenAbsent: "the image's check is ignored",
-    since: "0.8.0",
   },
   command: {
     ...COMMAND,
@@ -246,7 +244,6 @@ const ENVIRONMENT = {
   },
   expected: "an object of strings, one for each variable",
   hiddenValueAdvice: 'write {"NAME": "value"}, with quotes around numbers too',
-  tolerated: NULL,
   default: {},
 };
 
@@ -256,7 +253,6 @@ const PEM_SECRET = {
   ...string('the name of a secret, like "TLS_KEY"', SECRET_NAME),
   hiddenValueAdvice: SECRET_ADVICE,
   isApplicationOnly: true,
-  since: "0.4.0",
 } as const;
 
 /** Not absolute, not the whole release, and without `..`. */
@@ -345,7 +341,6 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
     description:
       'Stands for `hosts`, `"port": 443`, `"bind": "0.0.0.0"`, `"tls": "auto"` and `"forward": true`.',
     isApplicationOnly: true,
-    since: "0.6.0",
   },
   port: {
     ...integer(0, 65_535),
@@ -379,13 +374,11 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
     }),
     description: "The path prefix that it serves, so that several programs can share a host.",
     default: "/",
-    since: "0.5.0",
   },
   stripPath: {
     ...BOOLEAN,
     description: "Removes `path` from requests, and names it in `X-Forwarded-Prefix`.",
     default: false,
-    since: "0.5.0",
   },
   redirectFrom: {
     ...refined<readonly string[]>(
@@ -394,20 +387,17 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
     ),
     mistakes: HOST_MISTAKES,
     description: "Other names, which are redirected to the first of `hosts`.",
-    since: "0.5.0",
   },
   upstream: {
     ...oneOf("h2c"),
     description: "Speaks HTTP/2 without TLS to the workers, as gRPC needs.",
     whenAbsent: "HTTP/1.1",
-    since: "0.5.0",
   },
   maintenancePage: {
     ...string('an HTML file in the release, like "public/503.html"', { pattern: INSIDE }),
     description: "The page that visitors get during `muster maintenance`.",
     whenAbsent: "a built-in page",
     isApplicationOnly: true,
-    since: "0.5.0",
   },
   health: {
     ...string('a URL-encoded path, like "/up"', { pattern: "^/[!-~]*$" }),
@@ -421,8 +411,6 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
     description: "Serves HTTPS with two files, which a reload rereads, or two secrets. " +
       'In an application, `"auto"` gets a certificate for each of `hosts`.',
     flag: "--web-cert",
-    since: "0.4.0",
-    newValues: { type: "string" },
     fields: {
       cert: {
         ...PEM_FILE,
@@ -444,18 +432,15 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
     description: "A secret of `user:password` lines. Every request needs one of these logins.",
     whenAbsent: "the site is public",
     isApplicationOnly: true,
-    since: "0.6.0",
   },
   allowFrom: {
     ...addressRanges({ minItems: 1, maxItems: ALLOWED_RANGES }),
     description: "The addresses of the visitors that it admits. Others get 403.",
     whenAbsent: "all",
-    since: "0.8.0",
   },
   forwardAuth: {
     ...object('{"url": "http://127.0.0.1:9091/auth", "copyHeaders": ["Remote-User"]}'),
     description: "A login service that must approve each request.",
-    since: "0.8.0",
     fields: FORWARD_AUTH_FIELDS,
   },
   trustedProxies: {
@@ -469,13 +454,11 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
       "Takes the visitor's address from the PROXY protocol header of `trustedProxies`, " +
       "for all programs on the port.",
     default: false,
-    since: "0.8.0",
   },
   compress: {
     ...BOOLEAN,
     description: "Compresses text responses and files with gzip.",
     default: false,
-    since: "0.8.0",
   },
   headers: {
     schema: {
@@ -487,7 +470,6 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
       'or null to remove it, like {"X-Frame-Options": "DENY", "Server": null}',
     description: "Headers to set on every response, or with `null` to remove.",
     fault: siteHeadersFault,
-    since: "0.8.0",
   },
   assets: {
     schema: {
@@ -499,13 +481,11 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
       'URL prefixes that end in a slash, each with a directory in the release, like {"/assets/": "public/assets"}',
     description: "Serves a file from another release if a worker answers 404 under a prefix.",
     isApplicationOnly: true,
-    since: "0.4.0",
   },
   accessLog: {
     ...BOOLEAN,
     description: "Adds a line for each request to the program's log, as worker 0.",
     default: false,
-    tolerated: NULL,
     flag: "--access-log",
   },
   responseTimeoutMs: {
@@ -517,32 +497,27 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
     ...milliseconds(1, HTTP_IDLE_MAX_MS),
     description: "How long a client's connection stays open after its last response.",
     default: 75_000,
-    since: "0.4.0",
   },
   maxBodyBytes: {
     ...integer(1),
     description: "The largest request body; a larger one gets 413.",
     whenAbsent: "no limit",
-    since: "0.4.0",
   },
   http2: {
     ...BOOLEAN,
     description: "With `tls`: `false` turns HTTP/2 off, for all programs on the port.",
     default: true,
-    since: "0.4.0",
   },
   affinity: {
     ...oneOf("address"),
     description: "Sends each client address to one worker, for as long as that worker is ready.",
     whenAbsent: "the least busy worker",
-    since: "0.4.0",
   },
   forward: {
     ...BOOLEAN,
     description: "Serves it on every member that may vote. `domain` and `standby` turn it on.",
     default: false,
     isApplicationOnly: true,
-    since: "0.5.0",
   },
   shutdownDelayMs: {
     ...milliseconds(0, PHASE_MAX_MS),
@@ -619,7 +594,6 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     expected: `${STATIC_FIELDS.directory.expected}, or an object with "directory"`,
     description: "In place of `command`: a directory that the proxy serves as a static site.",
     isApplicationOnly: true,
-    since: "0.5.0",
     fields: STATIC_FIELDS,
   },
   services: {
@@ -643,7 +617,6 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     }, (workers) => workerRange(workers) !== undefined),
     description: "The processes on each member; a range grows while calls or requests wait.",
     default: 1,
-    tolerated: NULL,
     flag: "--workers",
   },
   concurrency: {
@@ -666,7 +639,6 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
       "fail too if the worker crashes.",
     default: false,
     flag: "--send-ahead",
-    since: "0.5.0",
   },
   protocol: {
     ...oneOf("messages", "plain", "none"),
@@ -674,7 +646,6 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
       "for each line, and `none` for a daemon that takes no calls.",
     default: "messages",
     defaultFor: { web: "none" },
-    tolerated: NULL,
     flag: "--daemon",
   },
   cwd: {
@@ -711,8 +682,6 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     }, (size) => memoryBytes(size) !== undefined),
     description: "Replaces a worker that, with its children, uses more memory.",
     whenAbsent: "no limit",
-    // A fraction is rounded, and `["300M"]` is read as its item.
-    tolerated: { type: ["number", "array"], minimum: WORKER_LEAST_BYTES - 0.5, maxItems: 1 },
     flag: "--max-memory",
   },
   startTimeoutMs: {
@@ -740,20 +709,17 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     ...oneOf(...STOP_SIGNALS),
     description: "The signal that asks it to stop, such as `SIGINT` for PostgreSQL.",
     default: "SIGTERM",
-    since: "0.5.0",
   },
   check: {
     ...COMMAND,
     description: "For a daemon: a command that exits with 0 while it is ready.",
     whenAbsent: "with `tcp`, ready when its port accepts",
-    since: "0.5.0",
   },
   checkRestartMs: {
     ...milliseconds(1, CHECK_RESTART_MAX_MS),
     description: "How long a daemon with `check`, `tcp` or `listen`, or a web program with " +
       "`ports`, may fail before a restart. A `healthcheck` causes restarts only if this is set.",
     default: CHECK_RESTART_MS,
-    since: "0.5.0",
   },
   hungAfterMs: {
     ...TIMEOUT,
@@ -772,7 +738,6 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     mistakes: PORT_MISTAKES,
     description: "Makes it a daemon that listens on the port in `PORT`, behind a private port.",
     isApplicationOnly: true,
-    since: "0.5.0",
     fields: {
       port: {
         ...integer(1, 65_535),
@@ -786,7 +751,6 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
         ...PUBLISHED_ADDRESS,
         description: "With `image`: also publishes the port at this address of every host.",
         whenAbsent: "it is private",
-        since: "0.7.0",
       },
       each: {
         schema: {
@@ -799,7 +763,6 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
           "names that end in PORT",
         description: "Variables that each get a free port to listen on. The copies reach copy " +
           "N's port at the given port plus N.",
-        since: "0.6.0",
       },
       primary: {
         ...string('a URL like "http://127.0.0.1:$API_PORT/primary"', {
@@ -807,7 +770,6 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
         }),
         description: "With `copies`: the URL at which a worker answers 200 while it is the " +
           "primary. `port` leads to that worker.",
-        since: "0.6.0",
       },
     },
   },
@@ -824,7 +786,6 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
       "its files.",
     whenAbsent: "`stop-first` with `tcp` and a volume",
     flag: "--replace",
-    since: "0.4.0",
   },
   after: {
     ...strings("names of programs"),
@@ -835,7 +796,6 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     ...BOOLEAN,
     description: "Runs at most one process of it in the cluster, and none without a quorum.",
     default: false,
-    since: "0.5.0",
   },
   group: {
     ...string("the name of a group"),
@@ -847,8 +807,6 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     description: "Declares that it refuses to work with a stale `MUSTER_GROUP_TOKEN`, which a " +
       "daemon or web program in a group must do.",
     default: false,
-    // It is ignored where it is not required.
-    tolerated: {},
     flag: "--fenced",
   },
   ...FEATURE_FIELDS,
@@ -864,7 +822,6 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     expected: 'tags with string values, like {"role": "worker"}',
     description: "Runs it only on the members that have all of these tags.",
     default: {},
-    tolerated: NULL,
     isApplicationOnly: true,
   },
   listen: {
@@ -874,7 +831,6 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
       "With `image`, and `http`, `tcp` or `ports`: the port that it listens on, and its `PORT`.",
     whenAbsent: "with `http` or `tcp`, the image's only `EXPOSE`",
     isApplicationOnly: true,
-    since: "0.6.0",
   },
   ports: {
     schema: {
@@ -889,7 +845,6 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
       "publishes its port.",
     default: [],
     isApplicationOnly: true,
-    since: "0.7.0",
     each: "item",
     fields: {
       listen: {
@@ -917,7 +872,6 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     description: "With `image`: another image to run in, written like the application's.",
     whenAbsent: "the application's",
     isApplicationOnly: true,
-    since: "0.8.0",
   },
   volumes: {
     ...strings(
@@ -931,7 +885,6 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
       "as `NAME:PATH:ro`.",
     whenAbsent: "all, at their `path`",
     isApplicationOnly: true,
-    since: "0.8.0",
   },
   user: {
     schema: {
@@ -944,7 +897,6 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     description: "With `image` or `runtime`: the user that it runs as, who owns every file.",
     whenAbsent: "chosen from the image, and never root",
     isApplicationOnly: true,
-    since: "0.6.0",
   },
   userGroups: {
     ...strings('at most 64 names or ids of groups, like ["audio", "1001"]', {
@@ -954,7 +906,6 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     description: 'With `"users": "image"`: further groups of its user.',
     default: [],
     isApplicationOnly: true,
-    since: "0.8.0",
   },
   hostname: {
     schema: { type: "string", pattern: "^\\w[\\w.-]{0,63}$" },
@@ -962,7 +913,6 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     description: 'With `"users": "image"`: the host name that it sees as its own.',
     whenAbsent: "the application's name",
     isApplicationOnly: true,
-    since: "0.8.0",
   },
   mounts: {
     schema: {
@@ -988,7 +938,6 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
       '`uid`, a `gid` and a `mode` like `"0440"`.',
     default: {},
     isApplicationOnly: true,
-    since: "0.7.0",
   },
   entrypoint: {
     ...COMMAND,
@@ -996,7 +945,6 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     description: "With `image`: replaces `ENTRYPOINT` and drops `CMD`; `[]` clears both.",
     whenAbsent: "the image's",
     isApplicationOnly: true,
-    since: "0.7.0",
   },
   substitute: {
     ...strings('names of secrets, like ["PASSWORD"]', {
@@ -1007,14 +955,12 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     default: [],
     hiddenValueAdvice: "set their values with muster secret",
     isApplicationOnly: true,
-    since: "0.7.0",
   },
   setPort: {
     ...BOOLEAN,
     description: "With `image`: whether Muster sets `PORT` and replaces `$PORT`.",
     default: true,
     isApplicationOnly: true,
-    since: "0.7.0",
   },
   stopGroup: {
     ...BOOLEAN,
@@ -1022,14 +968,12 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
       "only the first process does, as in Docker.",
     default: true,
     isApplicationOnly: true,
-    since: "0.7.0",
   },
   processOne: {
     ...BOOLEAN,
     description: "With `image`: whether it is process 1, as in Docker without `--init`.",
     whenAbsent: '`true` with `"users": "image"`, or for an init system',
     isApplicationOnly: true,
-    since: "0.8.0",
   },
   healthcheck: {
     ...COMMAND,
@@ -1038,7 +982,6 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     description: "With `image`: a check that runs inside the worker of a daemon or web program.",
     fields: HEALTHCHECK_FIELDS,
     isApplicationOnly: true,
-    since: "0.7.0",
   },
   replicas: {
     ...integer(1, REPLICAS),
@@ -1046,14 +989,12 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
       "member fails.",
     whenAbsent: "all of them",
     isApplicationOnly: true,
-    since: "0.5.0",
   },
   etcd: {
     ...BOOLEAN,
     description: "Gives it the application's store for Patroni, at `$MUSTER_ETCD`.",
     default: false,
     isApplicationOnly: true,
-    since: "0.6.0",
   },
   secrets: {
     ...strings('variable names, like ["DATABASE_URL"]', {
@@ -1061,7 +1002,6 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     }),
     description: "The secrets that it gets as environment variables; `env` must not set them too.",
     default: [],
-    tolerated: NULL,
     isApplicationOnly: true,
     // A value may have been put here by mistake.
     hiddenValueAdvice: "set their values with muster secret",
@@ -1077,28 +1017,24 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     description: "Runs it to completion at these times, on one of its members.",
     whenAbsent: "it runs all the time",
     isApplicationOnly: true,
-    since: "0.4.0",
   },
   timeZone: {
     ...string('an IANA time zone, like "Europe/Berlin"'),
     description: "The time zone of `cron`.",
     default: "UTC",
     isApplicationOnly: true,
-    since: "0.4.0",
   },
   once: {
     ...BOOLEAN,
     description: "With `image`: runs it to completion in each deploy, after `migrate`.",
     default: false,
     isApplicationOnly: true,
-    since: "0.7.0",
   },
   timeoutMs: {
     ...milliseconds(1),
     description: "The time after which a run of `cron` or `once` is stopped, and fails.",
     whenAbsent: "no limit; with `once`, `hookTimeoutMs`",
     isApplicationOnly: true,
-    since: "0.4.0",
   },
 };
 
@@ -1124,7 +1060,6 @@ export const SERVICES_FIELDS: FieldTable<ServicesFile> = {
     expected: "an object with a field for each group",
     description: "The singleton groups that programs name in `group`.",
     default: {},
-    tolerated: NULL,
     each: "value",
     fields: {
       singleton: {
@@ -1138,7 +1073,6 @@ export const SERVICES_FIELDS: FieldTable<ServicesFile> = {
   env: {
     ...ENVIRONMENT,
     description: "Environment variables for all programs, and for an application's hooks.",
-    since: "0.4.0",
   },
   $schema: {
     ...string("the path of a JSON Schema"),

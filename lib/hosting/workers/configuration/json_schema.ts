@@ -44,7 +44,7 @@ export function objectSchema(table: FieldTable): JsonObject {
 }
 
 function fieldSchema(field: Field): JsonObject {
-  const { schema, fields, each, names, tolerated } = field;
+  const { schema, fields, each, names } = field;
   const nested = fields && objectSchema(fields);
   const own = {
     ...each === undefined && nested,
@@ -62,7 +62,7 @@ function fieldSchema(field: Field): JsonObject {
   return {
     description,
     ...field.default !== undefined && { default: field.default },
-    ...tolerated === undefined ? own : { anyOf: [own, tolerated] },
+    ...own,
   } as JsonObject;
 }
 

@@ -54,8 +54,7 @@ export function planOf(
     ? "daemon"
     : undefined;
   const supervision = supervisionOf(fields, kind);
-  if (group !== undefined && kind !== undefined && fields.value("fenced") !== true) {
-    if (fields.value("fenced") !== false) throw fields.wrong("fenced", "expected true or false");
+  if (group !== undefined && kind !== undefined && !fields.value("fenced")) {
     throw fields.wrong(
       "group",
       "a program that does not read its input may outlive its node, and run twice: it must " +

@@ -123,22 +123,6 @@ Deno.test("members never run different builds, whenever the builder or master is
   }
 });
 
-Deno.test("a member does not build again when a master of 0.3.0 leaves out `built`", async () => {
-  using world = await BuildWorld.start();
-  assertRun(await world.deploy({ version: "v1" }, FILE), 0);
-  using _older = inject(
-    AppInstaller.prototype,
-    "install",
-    (install) =>
-      function (this: AppInstaller, { release: { built: _built, ...release }, secrets }, ...rest) {
-        return install.call(this, { release, secrets }, ...rest);
-      },
-  );
-  await world.add(4, "--voter", DEPLOYS);
-  await world.runs("1:v1 2:v1 3:v1 4:v1");
-  assertEquals(world.builds, ["build 1"]);
-});
-
 Deno.test("a member has a release's assets while its install is still running", async () => {
   using world = await BuildWorld.start();
   await world.add(4, "--join", [...DEPLOYS, "--tag", "web=yes"]);

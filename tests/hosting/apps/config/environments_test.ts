@@ -11,8 +11,6 @@ import {
   readEnvironment,
   servicesSchemaText,
 } from "../../../../lib/hosting/apps/config/mod.ts";
-import { APP_FIELDS_0_6_GATE, type AppRecord } from "../../../../lib/hosting/apps/mod.ts";
-import { gatesFor } from "../../../../lib/hosting/apps/master/checks/capabilities.ts";
 
 const domain = "shop.example.com";
 const SHOP = {
@@ -76,9 +74,6 @@ Deno.test("an environment merges objects, replaces arrays and removes with null"
   assertEquals(inherited, ['env.MAIL: "smtp.example.com"', 'programs.bill.cron: "0 3 * * *"']);
   assertEquals(readApplication(application), application);
   assertEquals(readApplication(fileWith(patch)), readApplication(SHOP));
-  // An environment needs the feature gate that keeps members before 0.6.0 from reading its record.
-  const record = { live: { release: 1 }, releases: [{ number: 1, application }], rollouts: [] };
-  assert(gatesFor(record as unknown as AppRecord).has(APP_FIELDS_0_6_GATE));
 
   const validate = new Ajv({ allowUnionTypes: true, strictTypes: false })
     .compile(JSON.parse(servicesSchemaText()));

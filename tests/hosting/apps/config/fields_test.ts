@@ -1,9 +1,8 @@
-import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertStringIncludes, assertThrows } from "@std/assert";
 import { Ajv } from "ajv";
 import {
   APPLICATION_FIELDS,
   checkSchedules,
-  programsOf,
   readApplication,
   servicesSchemaText,
 } from "../../../../lib/hosting/apps/config/mod.ts";
@@ -78,18 +77,29 @@ Deno.test("the schema accepts what the readers accept, and refuses what the tabl
   assert(counts.read > 80 && counts.refused > 80, JSON.stringify(counts));
 });
 
-Deno.test("undocumented values that released versions accept keep their meaning", () => {
-  const nulls = { workers: null, protocol: null, env: null, on: null, secrets: null };
-  const file = {
-    ...{ name: "shop", groups: null, env: null, queues: null, schedules: null },
-    programs: { web: { ...WEB, ...nulls, fenced: "no", maxMemory: ["1M"] } },
-  };
-  const plain = { name: "shop", programs: { web: { ...WEB, maxMemory: "1M" } } };
-  assertEquals(programsOf(readApplication(file)), programsOf(readApplication(plain)));
-  assert(validate(file));
+Deno.test("a file with a value that the reference does not list is refused", () => {
+  const cases = [
+    ...["groups", "env", "queues", "schedules"].map((field) => ({
+      fields: { [field]: null },
+      error: new RegExp(`: ${field} is null: expected .*; for the default, leave it out$`),
+    })),
+    ...[
+      { web: { workers: null }, error: /web.workers is null: .*leave it out$/ },
+      { web: { http: { port: 80, accessLog: null } }, error: /accessLog is null: .*leave it out$/ },
+      { web: { command: null }, error: /web.command is null: (?!.*leave it out)/ },
+      { web: { fenced: "no" }, error: /fenced is "no": expected true or false$/ },
+      { web: { maxMemory: ["1M"] }, error: /maxMemory is \["1M"\]: expected a size/ },
+      { web: { needsVolumes: true }, error: /needsVolumes is not a known field/ },
+    ].map(({ web, error }) => ({ fields: { programs: { web: { ...WEB, ...web } } }, error })),
+  ];
+  for (const { fields, error } of cases) {
+    const file = { name: "shop", programs: { web: WEB }, ...fields };
+    assertMatch(String(assertThrows(() => readApplication(file), TypeError)), error);
+    assert(!validate(file));
+  }
 });
 
-Deno.test("$schema is accepted, and is not sent to members, which may be older", () => {
+Deno.test("$schema is accepted, and is not stored", () => {
   const file = { $schema: "./services.schema.json", programs: { web: WEB } };
   assertEquals(readServices(file), readServices({ programs: file.programs }));
   assertEquals("$schema" in readApplication({ name: "shop", ...file }), false);

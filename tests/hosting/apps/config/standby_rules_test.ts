@@ -1,12 +1,10 @@
-import { assert, assertEquals, assertThrows } from "@std/assert";
+import { assertEquals, assertThrows } from "@std/assert";
 import { readApplication, standbyOptionsOf } from "../../../../lib/hosting/apps/config/mod.ts";
-import { gatesFor } from "../../../../lib/hosting/apps/master/checks/capabilities.ts";
-import { APP_FIELDS_0_7_GATE } from "../../../../lib/hosting/apps/mod.ts";
 
 const SHOP = { name: "shop", volumes: { db: { path: "db" } }, programs: { app: { command: "x" } } };
 const DEFAULTS = { afterMs: 30_000, maxLossMs: 300_000, pauseMs: 1_000 };
 
-Deno.test("each form of standby has its options, is read again unchanged, and needs the gate", () => {
+Deno.test("each form of standby has its options, and is read again unchanged", () => {
   const cases = [
     { standby: true, options: DEFAULTS },
     { standby: {}, options: DEFAULTS },
@@ -16,8 +14,6 @@ Deno.test("each form of standby has its options, is read again unchanged, and ne
     const application = readApplication({ ...SHOP, standby });
     assertEquals(standbyOptionsOf(application), options);
     assertEquals(readApplication(application), application);
-    const record = { live: { release: 1 }, releases: [{ number: 1, application }], rollouts: [] };
-    assert(gatesFor(record as never).has(APP_FIELDS_0_7_GATE));
   }
   assertEquals(readApplication({ ...SHOP, standby: false }), readApplication(SHOP));
 });

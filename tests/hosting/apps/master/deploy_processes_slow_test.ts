@@ -1,7 +1,6 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { setTimeout as delay } from "node:timers/promises";
 import { hashOf } from "../../../../lib/hosting/apps/files/manifest.ts";
-import { Child } from "../../../support/child.ts";
 import { startProgram } from "../../../support/cli_harness.ts";
 import { DatabaseServer, needing } from "../../../support/database_server.ts";
 import { ETCD_VERSION, EtcdServer, WHY_NO_ETCD } from "../../../support/etcd_server.ts";
@@ -11,7 +10,6 @@ import { inFolder } from "../../../support/in_folder.ts";
 import { isAlive } from "../../../support/is_alive.ts";
 import { poll, secondsUntil } from "../../../support/polling.ts";
 import { ProcessCluster, type ProcessNode } from "../../../support/process_cluster.ts";
-import { HAS_RELEASES, mainOf } from "../../../support/release.ts";
 import { ask } from "../../../support/web/http_peers.ts";
 
 const POLL_MS = 100;
@@ -44,11 +42,11 @@ class Hosts implements AsyncDisposable {
     this.#flags = flags;
   }
 
-  async start(name: string, cluster = this.cluster, own = ["--deploys"]): Promise<ProcessNode> {
+  async start(name: string, own = ["--deploys"]): Promise<ProcessNode> {
     const through = this.#ports.size === 0 ? undefined : { address: this.#addresses };
     if (!this.#ports.has(name)) this.#ports.set(name, freePort());
     const place = ["--myport", `${this.#ports.get(name)}`, "--data", `${this.#folder}/${name}`];
-    const node = await cluster.start(name, through, ...place, ...own, ...this.#flags);
+    const node = await this.cluster.start(name, through, ...place, ...own, ...this.#flags);
     this.nodes.set(name, node);
     return node;
   }
@@ -280,7 +278,7 @@ Deno.test("a volume moves with all that its files have, on the etcd backend if t
     );
     hosts.cluster.hasAllPermissions = true;
     for (const name of ["ada", "bob"]) {
-      await hosts.start(name, hosts.cluster, ["--deploys", "--tag", `host=${name}`]);
+      await hosts.start(name, ["--deploys", "--tag", `host=${name}`]);
     }
     const on = (host: string, migrate: string) => ({
       volumes: { files: { path: "storage" } },
@@ -360,98 +358,6 @@ Deno.test(
     }),
 );
 
-Deno.test(
-  { name: "a voter of 0.2.0 holds deploys back", ignore: !HAS_RELEASES },
-  () =>
-    inFolder(async (folder) => {
-      await using old = new ProcessCluster(await mainOf("a27030e0"));
-      await using hosts = new Hosts(folder);
-      const ada = await hosts.start("ada");
-      await Promise.all([hosts.start("bob"), hosts.start("old", old, [])]);
-      // A command may reach any member.
-      for (const node of hosts.nodes.values()) await node.voters(3);
-      for (const master of ["ada", "old"]) {
-        await hosts.transfer(master);
-        const commands = [["releases"], ["rollback", "shop"], ["undeploy", "shop"]];
-        const runs = [
-          hosts.deploy("v1"),
-          ...commands.map((args) => hosts.muster(...args, "--json")),
-        ];
-        for (const [at, { code, err }] of (await Promise.all(runs)).entries()) {
-          if (at > 0) assertEquals(JSON.parse(err).code, "NOT_READY", err);
-          // A voter that has not answered a new master yet is named too.
-          const reason =
-            /old(, \w+)? has not confirmed|old, does not support|without deploys|remove old/;
-          assert(code !== 0 && reason.test(err), err);
-        }
-        assertDone(await hosts.muster("kv", "put", master, "1"));
-      }
-
-      // Nothing new was stored, so a member can still go back to that version.
-      await hosts.kill("bob");
-      const killedAt = performance.now();
-      await (hosts.nodes.get("old") as ProcessNode).saw("bob", "dead");
-      await hosts.start("bob", old, []);
-      await (hosts.nodes.get("old") as ProcessNode).saw("bob", "alive", killedAt);
-      await ada.saw("bob", "alive", killedAt);
-      await hosts.transfer("bob");
-      assertStringIncludes(assertDone(await hosts.muster("kv", "get", "old")), "1");
-    }),
-);
-
-Deno.test(
-  { name: "0.3.0 never runs without an application that it cannot read", ignore: !HAS_RELEASES },
-  () =>
-    inFolder(async (folder) => {
-      await using old = new ProcessCluster(await mainOf("0c841ad3"));
-      await using hosts = new Hosts(folder);
-      await hosts.start("ada");
-      const file = { env: { MODE: "live" } };
-      assertDone(await hosts.deploy("v1"));
-      await hosts.start("old", old);
-      await hosts.serve("v1", "old");
-      const answer = { command: ["cat"], protocol: "plain", replace: "stop-first" };
-      const web = (http: object) => ({
-        programs: { web: { command: "x", http: { port: 0, ...http } } },
-      });
-      const refused = [
-        file,
-        { programs: { answer } },
-        { volumes: { files: { path: "files" } } },
-        { build: { command: "x", outputs: ["out"] } },
-        web({ assets: { "/a/": "a" } }),
-        web({ affinity: "address" }),
-        web({ tls: { certSecret: "CERT", keySecret: "KEY" } }),
-      ];
-      // Each is retried until the command's timeout.
-      const runs = await Promise.all(refused.map((more, at) => hosts.deploy("v2", more, `${at}`)));
-      for (const { err } of runs) assertStringIncludes(err, "needs this version on every member");
-      assertStringIncludes(runs[0]!.err, 'A top-level "env" needs');
-      assertStringIncludes(runs[1]!.err, '"replace" needs');
-      const withSchema = { $schema: "./services.schema.json" };
-      assertStringIncludes(assertDone(await hosts.deploy("v3", withSchema)), "old: switched");
-
-      await using alone = new Hosts(folder);
-      await alone.start("bob");
-      assertDone(await alone.deploy("v4", { programs: { answer } }));
-      await alone.kill("bob");
-      const flags = ["--myport", "0", "--data", `${folder}/bob`, "--deploys"];
-      const run = [Deno.execPath(), "run", "-q", "-A", await mainOf("0c841ad3"), ...flags];
-      const { code, out, err } = await new Child(run).ended();
-      assert(code !== 0);
-      assertStringIncludes(out + err, "The cluster is newer than this node");
-
-      // An observer is sent the application, but not the Raft log, which would make it exit.
-      await alone.start("bob");
-      assertDone(await alone.deploy("v5", file));
-      const late = await alone.start("late", old, ["--deploys", "--observer"]);
-      const approval = JSON.stringify({ op: "approve", app: "shop", nodes: ["late"] });
-      assertDone(await alone.muster("call", "bob", "muster.apps", approval));
-      const refuses = () => JSON.stringify(late.events).includes("needsTopLevelEnv");
-      await eventually("it refuses", refuses, [], 60_000);
-    }),
-);
-
 Deno.test("health --wait fails while a stored application cannot start", () =>
   inFolder(async (folder) => {
     await using hosts = new Hosts(folder);
@@ -498,7 +404,7 @@ Deno.test("taking another application's host name on another member causes warni
     const command = [Deno.execPath(), "eval", "--no-config", WEB];
     const warning = (other: string) => `${other} also serves shop.test`;
     for (const [name, bind] of [["shop", "127.0.0.1"], ["blog", "127.0.0.2"]] as const) {
-      await hosts.start(`${name}-host`, hosts.cluster, ["--deploys", "--tag", `site=${name}`]);
+      await hosts.start(`${name}-host`, ["--deploys", "--tag", `site=${name}`]);
       const web = { command, http: { ...http, bind }, on: { site: name }, minHealthyMs: 0 };
       const out = assertDone(await hosts.deploy("v1", { name, programs: { web } }, name));
       assertEquals(out.includes(`Warning: ${warning("shop")}`), name === "blog", out);
@@ -537,107 +443,3 @@ Deno.test("a replica survives a drain and a kill, on the etcd backend if there i
     await hosts.kill("bob");
     await hosts.serve("v1", "cyd");
   }));
-
-Deno.test(
-  { name: "an approved member of 0.4.0 holds new features back", ignore: !HAS_RELEASES },
-  () =>
-    inFolder(async (folder) => {
-      await using old = new ProcessCluster(await mainOf("5bc46062"));
-      await using hosts = new Hosts(folder);
-      hosts.cluster.hasAllPermissions = old.hasAllPermissions = true;
-      await hosts.start("ada", hosts.cluster, ["--deploys", "--tag", "host=ada"]);
-      await hosts.start("old", old, ["--deploys", "--observer"]);
-      const application = { name: "shop", programs: { beat: { command: "cat", singleton: true } } };
-      const plan = (...approve: string[]) =>
-        hosts.muster(
-          "call",
-          "ada",
-          "muster.apps",
-          JSON.stringify({ op: "plan", application, approve }),
-        );
-      assertDone(await plan());
-      assertStringIncludes((await plan("old")).err, "upgrade or remove old");
-
-      const beat = { command: "sleep 600", protocol: "none", minHealthyMs: 0 };
-      const approval = JSON.stringify({ op: "approve", app: "shop", nodes: ["old"] });
-      const approve = () => hosts.muster("call", "ada", "muster.apps", approval);
-      const volumes = { files: { path: "storage" } };
-      const deploy = (version: string, more: object) =>
-        hosts.deploy(version, { volumes, programs: { beat: { ...beat, ...more } } });
-      assertDone(await deploy("v1", { singleton: true }));
-      assertStringIncludes((await approve()).err, "upgrade or remove old");
-      assertDone(await deploy("v2", {}));
-      assertDone(await deploy("v3", { on: { host: "ada" } }));
-      assertDone(await approve());
-      for (const [release, what] of [[1, '"singleton"'], [2, "match several members"]]) {
-        const rollback = JSON.stringify({ op: "rollback", app: "shop", release });
-        const { err } = await hosts.muster("call", "ada", "muster.apps", rollback);
-        assertStringIncludes(err, `${what} needs this version`);
-      }
-      assertDone(await hosts.muster("undeploy", "shop", "--node", "old"));
-      assertDone(await hosts.muster("rollback", "shop"));
-      assertDone(await hosts.muster("undeploy", "shop"));
-    }),
-);
-
-Deno.test(
-  { name: "a member of 0.4.0 that was replaced holds nothing back", ignore: !HAS_RELEASES },
-  () =>
-    inFolder(async (folder) => {
-      await using old = new ProcessCluster(await mainOf("5bc46062"));
-      await using hosts = new Hosts(folder);
-      await hosts.start("ada");
-      await old.leave(await hosts.start("old", old));
-      const application = { name: "shop", programs: { answer: { command: "cat", replicas: 1 } } };
-      const plan = () =>
-        hosts.muster("call", "ada", "muster.apps", JSON.stringify({ op: "plan", application }));
-      assertStringIncludes((await plan()).err, "upgrade or remove old");
-      await Deno.remove(`${folder}/old`, { recursive: true });
-      await hosts.start("old");
-      assertDone(await plan());
-    }),
-);
-
-Deno.test(
-  {
-    name: "0.4.0 holds replicas and drains back, and refuses a stored drain",
-    ignore: !HAS_RELEASES,
-  },
-  () =>
-    inFolder(async (folder) => {
-      const main = await mainOf("5bc46062");
-      await using old = new ProcessCluster(main);
-      await using hosts = new Hosts(folder);
-      await hosts.start("ada");
-      const older = await hosts.start("old", old);
-      assertDone(await hosts.deploy("v1"));
-      const programs = { answer: { command: "cat", replicas: 1 } };
-      const requests = [{ op: "drain", node: "old" }, {
-        op: "plan",
-        application: { name: "shop", programs },
-      }];
-      for (const request of requests) {
-        const { err } = await hosts.muster("call", "ada", "muster.apps", JSON.stringify(request));
-        assertStringIncludes(err, "upgrade or remove old");
-      }
-      await old.leave(older);
-      const plan = () => hosts.muster("call", "ada", "muster.apps", JSON.stringify(requests[1]));
-      assertStringIncludes((await plan()).err, "upgrade or remove old", "while it is down");
-      await hosts.start("old");
-      await hosts.serve("v1", "old");
-      assertDone(await hosts.muster("drain", "old"));
-      await hosts.kill("old");
-      assertDone(await plan());
-      const flags = ["--myport", "0", "--data", `${folder}/old`, "--deploys"];
-      const { code, out, err } = await new Child([
-        Deno.execPath(),
-        "run",
-        "-q",
-        "-A",
-        main,
-        ...flags,
-      ]).ended();
-      assert(code !== 0);
-      assertStringIncludes(out + err, "newer");
-    }),
-);

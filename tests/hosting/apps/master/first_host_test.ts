@@ -1,7 +1,6 @@
 /** Follows a simulated cluster from one host to three, and back to one. */
 import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import type { JsonObject } from "../../../../lib/base/core/mod.ts";
-import { forOlderMaster } from "../../../../lib/hosting/apps/agent/program_reports.ts";
 import {
   type CopiedVolume,
   copyId,
@@ -9,7 +8,7 @@ import {
   withCopy,
   withoutCopy,
 } from "../../../../lib/hosting/apps/copies/mod.ts";
-import { noteRedundancy, OLD_ONE_COPY_NOTE } from "../../../../lib/hosting/apps/first_host.ts";
+import { noteRedundancy } from "../../../../lib/hosting/apps/first_host.ts";
 import { newRecord } from "../../../../lib/hosting/apps/master/starts.ts";
 import type { AppRecord } from "../../../../lib/hosting/apps/records.ts";
 import { volumeViews } from "../../../../lib/hosting/apps/volumes/mod.ts";
@@ -171,14 +170,6 @@ Deno.test("a first host shows a primary's notes, except that it is the only copy
   const codesOf = (answer: JsonObject) => databaseState([ALONE], 1, answer).codes;
   assertEquals(codesOf({ note: "its disk is full" }), ["APP_NOTE"]);
   assertEquals(codesOf(ONE_COPY), []);
-  assertEquals(codesOf({ note: OLD_ONE_COPY_NOTE }), []);
-});
-
-Deno.test("a note's code is left out of the report to an older master", () => {
-  const copy = { id: "copy1", ...readAnswer(200, JSON.stringify(ONE_COPY)) };
-  const report = { programs: [{ name: "main", isReady: true, copy }] };
-  assertMatch(JSON.stringify(report), /noteCode/);
-  assertNotMatch(JSON.stringify(forOlderMaster(report as never)), /noteCode/);
 });
 
 Deno.test("a database that an operator has stopped needs a start, not a restore", () => {

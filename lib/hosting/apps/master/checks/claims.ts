@@ -28,8 +28,8 @@ export interface Claim {
   readonly name?: string;
   /** Set if a token may not give it up, because a protected URL could then be served otherwise. */
   readonly isBinding?: boolean;
-  /** Set if tokens needed no grant for it before 0.8.0. They may keep what is live. */
-  readonly wasFree?: boolean;
+  /** Set if a token may keep it without a grant, as long as the live release has it. */
+  readonly isKeptIfLive?: boolean;
 }
 
 const quoted: (value: unknown) => string = JSON.stringify;
@@ -55,8 +55,8 @@ export function* claimsOf(
     for (const claim of [{ text: "a program" }, ...sites, ...pathsOf(plan)]) {
       yield { ...claim, on: writtenTags(on) };
     }
-    for (const { text, wasFree = false } of plan.http?.forward ? sites : []) {
-      yield { text: `"forward" with ${text}`, wasFree };
+    for (const { text, isKeptIfLive = false } of plan.http?.forward ? sites : []) {
+      yield { text: `"forward" with ${text}`, isKeptIfLive };
     }
   }
   for (const { source } of imagesOf(application)) {
@@ -161,7 +161,7 @@ function* sitesOf(http: HttpOptions): Generator<Claim> {
     }
     for (const range of trustedProxies) {
       const text = `the trusted proxy ${quoted(range)} for ${path}${site}${address}`;
-      yield { text, wasFree: true };
+      yield { text, isKeptIfLive: true };
     }
   }
   // These also affect the other programs behind the proxy.

@@ -60,7 +60,7 @@ function beyond(
   const ownQueues = Object.entries(granted.queues).filter(([queue, { to }]) =>
     (!to || services.has(to)) && !others.some(({ queues }) => Object.hasOwn(queues, queue))
   ).map(([queue]) => queue);
-  const kept = claimsOf(live, ownQueues).filter(({ wasFree }) => wasFree);
+  const kept = claimsOf(live, ownQueues).filter(({ isKeptIfLive }) => isKeptIfLive);
   const grant = Map.groupBy([...claimsOf(granted, ownQueues), ...kept], ({ text }) => text);
   return [...claimsOf(wanted, ownQueues)].flatMap(({ text, on: tags = {} }) => {
     const same = grant.get(text);

@@ -4,7 +4,6 @@
  *
  * | owns                                           | file                 |
  * |------------------------------------------------|----------------------|
- * | the fields that older versions lack            | `capabilities.ts`    |
  * | names that applications share                  | `neighbors.ts`       |
  * | who has a private port, and who uses it        | `port_owners.ts`     |
  * | where a host name may lead                     | `name_targets.ts`    |
@@ -23,7 +22,6 @@
  *
  * @module
  */
-export { gatesFor, MemberVersions } from "./capabilities.ts";
 export { checkForwarded, forwardNotes } from "./forwarders.ts";
 export { checkGrant } from "./grant.ts";
 export { checkImageUse } from "./image_use.ts";

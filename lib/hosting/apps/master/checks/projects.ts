@@ -69,14 +69,14 @@ export function checkProject(
 
 /**
  * Refuses a server without a project on the data of a project's server, even in a restored volume,
- * which has no owner. The scripts of 0.7.0 would make the service's user `postgres` a superuser.
+ * which has no owner. Its scripts could make the service's user `postgres` a superuser.
  */
 export function checkServerOfProject(record: AppRecord, wanted: Application): void {
   const isPlainServer = hasDatabaseLayout(wanted) && wanted.project === undefined;
   if (!isPlainServer || wanted.formerProject !== undefined) return;
   if (!record.project || !hasVolumes(record)) return;
-  const reason = `${record.name} has data of the project ${record.project}: deploy its Compose ` +
-    "file. Its server needs Muster 0.8.0 or later, also for muster postgres update";
+  const reason =
+    `${record.name} has data of the project ${record.project}: deploy its Compose file`;
   throw new ClusterError("BAD_REQUEST", reason);
 }
 

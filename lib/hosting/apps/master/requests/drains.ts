@@ -1,6 +1,6 @@
 /** `muster drain`: the master records it, and placement does the rest. */
-import { capabilitiesIn, ClusterError, isLive, type NodeId } from "../../../../base/core/mod.ts";
-import { APP_FIELDS_GATE, type Drain } from "../../app_table.ts";
+import { ClusterError, isLive, type NodeId } from "../../../../base/core/mod.ts";
+import type { Drain } from "../../app_table.ts";
 import { primaryOf } from "../../copies/mod.ts";
 import {
   availableFor,
@@ -26,13 +26,12 @@ export async function serveDrain(
   driver: Driver,
   request: AppRequest<"drain" | "drain-status">,
 ): Promise<DrainView> {
-  const { table, state: { log } } = dependencies;
+  const { table } = dependencies;
   const member = findMember(dependencies, request.node, request.op === "drain" && request.undo);
   if (request.op === "drain" && isChange(request, table.copy.drains.get(member.id))) {
-    if (!request.undo) {
-      checkDrain(dependencies, driver);
-      log?.checkKnown(APP_FIELDS_GATE);
-      await log?.enable(APP_FIELDS_GATE);
+    if (!request.undo && table.copy.drains.size >= APP_MEMBERS) {
+      const reason = `At most ${APP_MEMBERS} members can be drained: remove some, or use --undo`;
+      throw new ClusterError("NO_SPACE", reason);
     }
     const drain: Drain = {
       id: member.id,
@@ -72,24 +71,6 @@ function findMember(
     if (drained === undefined) throw error;
     return drained;
   }
-}
-
-/** An older member would ignore its drain, and never report that it has taken over. */
-function checkDrain({ membership, table }: MasterDependencies, { roster }: Driver): void {
-  const missing = membership.members().filter(({ id, state, tags, services }) =>
-    isLive(state) && !capabilitiesIn(tags, services).includes("apps-0.5") &&
-    (roster.isTrusted(id) || roster.host(id) !== undefined)
-  ).map(({ name }) => name);
-  if (missing.length > 0) {
-    const reason = "A drain needs this version on every member that may vote or accepts deploys";
-    throw new ClusterError("NOT_READY", `${reason}: upgrade or remove ${missing.join(", ")}`, {
-      retryable: false,
-      details: { missing },
-    });
-  }
-  if (table.copy.drains.size < APP_MEMBERS) return;
-  const reason = `At most ${APP_MEMBERS} members can be drained: remove some, or use --undo`;
-  throw new ClusterError("NO_SPACE", reason);
 }
 
 interface Left {

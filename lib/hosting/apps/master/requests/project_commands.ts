@@ -1,10 +1,8 @@
 /** The requests by which a command takes a project's lock, and changes the project under it. */
 import { ClusterError } from "../../../../base/core/mod.ts";
-import { APP_FIELDS_0_8_GATE } from "../../app_table.ts";
 import { DEPLOY_TICK_MS } from "../../limits.ts";
 import type { AppReply, AppRequest, ProjectLock } from "../../protocol/mod.ts";
 import { type AppRecord, isAdmitted } from "../../records.ts";
-import type { MemberVersions } from "../checks/mod.ts";
 import type { Driver, MasterDependencies } from "../driver.ts";
 import type { Host } from "../members/mod.ts";
 import { checkProjectLock, serveProjectLock } from "../project_lock.ts";
@@ -16,12 +14,10 @@ import type { Operator } from "./operator.ts";
 export class ProjectCommands {
   readonly #dependencies: MasterDependencies;
   readonly #driver: Driver;
-  readonly #versions: MemberVersions;
 
-  constructor(dependencies: MasterDependencies, driver: Driver, versions: MemberVersions) {
+  constructor(dependencies: MasterDependencies, driver: Driver) {
     this.#dependencies = dependencies;
     this.#driver = driver;
-    this.#versions = versions;
   }
 
   /** Takes, renews or releases the lock. */
@@ -33,7 +29,6 @@ export class ProjectCommands {
     const { project, app, lease } = request;
     // The caller may have no right but to deploy `app`.
     if (app !== undefined) recordIn(apps, project, app);
-    if (lease === undefined) this.#versions.check("apps-0.8", "A project's lock needs");
     const reply = await serveProjectLock(this.#dependencies.state, request, principal);
     if (lease === undefined && reply.held) await this.#awaitFormerHolder(project, signal);
     return reply;
@@ -49,7 +44,7 @@ export class ProjectCommands {
     await this.#driver.until(hasNoPause, DEPLOY_TICK_MS, signal);
   }
 
-  /** Stores an application's place in the order. Older versions keep the field, and ignore it. */
+  /** Stores an application's place in the order. */
   async setNeeds({ app, needs, lock }: AppRequest<"set-needs">): Promise<Record<string, never>> {
     await this.#update(lock, app, (record) => ({ ...record, needs }));
     return {};
@@ -58,15 +53,11 @@ export class ProjectCommands {
   /** Begins or ends a pause, and names the members that may still run the application. */
   async pause(request: AppRequest<"pause">, signal: AbortSignal): Promise<AppReply<"pause">> {
     const { app, lock, restore, keepsPrograms, off } = request;
-    const { pause } = await this.#update(lock, app, async (record) => {
+    const { pause } = await this.#update(lock, app, (record) => {
       if (off) return { ...record, pause: null };
       // A pause that ends by itself must not replace one that guards half-restored data.
       if (restore === undefined && record.pause?.restore) checkNotPaused(record);
-      if (!record.pause) {
-        checkIdle(record);
-        this.#versions.check("apps-0.8", "A pause needs", record.approved);
-        await this.#dependencies.state.log?.enable(APP_FIELDS_0_8_GATE);
-      }
+      if (!record.pause) checkIdle(record);
       // What members have confirmed of one kind of pause does not hold for the other.
       const isSame = record.pause && !record.pause.keepsPrograms === !keepsPrograms;
       const id = isSame ? record.pause.id : record.version;
@@ -89,12 +80,12 @@ export class ProjectCommands {
   #update(
     lock: ProjectLock,
     app: string,
-    change: (record: AppRecord) => AppRecord | Promise<AppRecord>,
+    change: (record: AppRecord) => AppRecord,
   ): Promise<AppRecord> {
     return this.#driver.inTurn(async (apps) => {
       const record = recordIn(apps, lock.project, app);
       await checkProjectLock(this.#dependencies, lock);
-      const next = await change(record);
+      const next = change(record);
       if (JSON.stringify(next) !== JSON.stringify(record)) await this.#driver.write(record, next);
       return next;
     });

@@ -1,7 +1,6 @@
 /** What a project's deploy asks of the master before it deploys each application. */
 import { ClusterError, type JsonObject } from "../../../../base/core/mod.ts";
 import type { AppSecrets, Staging } from "../../../secrets/mod.ts";
-import { APP_FIELDS_0_7_GATE } from "../../app_table.ts";
 import { APPS } from "../../limits.ts";
 import { USER_POOL_TAG, writtenTags } from "../../placement/mod.ts";
 import {
@@ -15,7 +14,7 @@ import { appOfProgram, redirectOf } from "../../redirects.ts";
 import { isSharedSecret, namedSecrets } from "../../secret_scope.ts";
 import { storedChoicesOf } from "../../stored_choices.ts";
 import { named, pathOf } from "../../volumes/mod.ts";
-import { checkProject, MemberVersions, ownerOf } from "../checks/mod.ts";
+import { checkProject, ownerOf } from "../checks/mod.ts";
 import type { Driver, MasterDependencies } from "../driver.ts";
 import type { Host } from "../members/mod.ts";
 import { checkProjectLock } from "../project_lock.ts";
@@ -31,7 +30,6 @@ export async function projectView(
   apps: Records,
   secrets: AppSecrets | undefined,
   hosts: readonly Host[],
-  versions: MemberVersions,
 ): Promise<ProjectView> {
   await secrets?.refresh();
   // Secrets are *staged* before their rollout, so an interrupted first deploy may leave only them.
@@ -49,21 +47,19 @@ export async function projectView(
     const { change } = projectApp(apps.get(name) as AppRecord);
     return change ? [[name, change] as const] : [];
   });
-  const older = versions.lacking("apps-0.8", hosts);
   return {
     apps: own.map(projectApp),
     ...formerApps.length > 0 && { formerApps },
     ...formerChanges.length > 0 && { formerChanges: Object.fromEntries(formerChanges) },
-    hosts: hosts.map((host) => projectHost(host, older.includes(host.name))),
-    ...versions.lacking("apps-0.8").length > 0 && { isUpgrading: true },
+    hosts: hosts.map(projectHost),
     canStoreSecrets: secrets !== undefined,
     freeApps: Math.max(0, APPS - [...apps.values()].filter(countsTowardLimit).length),
   };
 }
 
-function projectHost({ name, tags, isTrusted }: Host, isOlder: boolean): ProjectHost {
+function projectHost({ name, tags, isTrusted }: Host): ProjectHost {
   const hasUserPool = USER_POOL_TAG in tags;
-  return { name, tags: writtenTags(tags), isTrusted, hasUserPool, ...isOlder && { isOlder } };
+  return { name, tags: writtenTags(tags), isTrusted, hasUserPool };
 }
 
 function projectApp(record: AppRecord): ProjectApp {
@@ -108,7 +104,7 @@ function projectApp(record: AppRecord): ProjectApp {
  * another project from taking the name meanwhile.
  */
 export function admitStaging<Result>(
-  { secrets, membership, state }: MasterDependencies,
+  { secrets, state }: MasterDependencies,
   driver: Driver,
   { app, project, isDryRun, isRestricted, lock }: Staging,
   stage: (isNeeded: (name: string) => boolean) => Promise<Result>,
@@ -123,12 +119,7 @@ export function admitStaging<Result>(
     if (isRestricted && record.live === null && !(isDryRun && record.redirect)) {
       throw new ClusterError("FORBIDDEN", `An admin must make the first deploy of ${app}`);
     }
-    new MemberVersions(membership, driver.roster).check("apps-0.7", "A project needs");
-    if (!isDryRun) {
-      checkIdle(record);
-      // A member with an older version would refuse a staged secret in the log, and so diverge.
-      await state.log?.enable(APP_FIELDS_0_7_GATE);
-    }
+    if (!isDryRun) checkIdle(record);
     return await stage((name) => needsSecret(record, name));
   });
 }

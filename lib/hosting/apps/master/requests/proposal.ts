@@ -1,7 +1,6 @@
 import { ClusterError, type JsonObject, messageOf } from "../../../../base/core/mod.ts";
-import { type Application, checkSchedules, readApplication } from "../../config/mod.ts";
+import { type Application, asWritten, checkSchedules, readApplication } from "../../config/mod.ts";
 import { type AppRequest, imageFieldsOf } from "../../protocol/mod.ts";
-import { checkChoicesKept } from "../../stored_choices.ts";
 import type { Proposal } from "./release_checks.ts";
 import { newRecord } from "../starts.ts";
 import { checkRequestedImages } from "./release_image.ts";
@@ -16,10 +15,6 @@ export async function proposalOf(
   const application = await parse(request.application);
   checkRequestedImages(request, application);
   const before = apps.get(application.name) ?? newRecord(application.name);
-  // Only a Compose deploy sends `assumedSecrets`. An older CLI converts the file without knowing
-  // that the application uses its image's users or `HEALTHCHECK`, and must not turn those off.
-  const isFromProject = request.op === "plan" && request.assumedSecrets !== undefined;
-  if (isFromProject && !request.knowsChoices) checkChoicesKept(before, application);
   return {
     kind: "deploy",
     before,
@@ -34,7 +29,7 @@ export async function proposalOf(
 
 async function parse(given: JsonObject): Promise<Application> {
   try {
-    const application = readApplication(given);
+    const application = readApplication(asWritten(given));
     await checkSchedules(application);
     return application;
   } catch (cause) {

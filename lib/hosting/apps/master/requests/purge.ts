@@ -99,8 +99,7 @@ export class PurgeRequests {
     const giveUpAt = clock.now() + DEPLOY_CALL_MS;
     const present = this.#driver.roster.hosts().filter(({ isPresent }) => isPresent);
     await Promise.all(present.map(async ({ id, name }) => {
-      // A failed request ends the wait. An older member does not know the request, and one that
-      // does not answer is reported in the purge's reply, under `silent`.
+      // A failed request ends the wait. The purge's reply lists such a member under `silent`.
       while (await askMember(rpc.client, id, request).catch(() => false)) {
         if (clock.now() >= giveUpAt) {
           const reason = `${name} has not released the standby's files yet`;

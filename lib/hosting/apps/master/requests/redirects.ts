@@ -1,13 +1,12 @@
 /** The requests that let a database server replace a program (see `redirects.ts`), or end that. */
 import { ClusterError } from "../../../../base/core/mod.ts";
 import { heldError } from "../../../../cluster/state/mod.ts";
-import { APP_FIELDS_0_8_GATE } from "../../app_table.ts";
 import { privatePortsOf, publishedPortsOf } from "../../config/mod.ts";
 import type { AppRequest, Author, RedirectPlan } from "../../protocol/mod.ts";
 import { type AppRecord, hasVolumes, isDeployed, releaseOf, rolloutOf } from "../../records.ts";
 import { appOfProgram, redirectOf } from "../../redirects.ts";
 import { undeployedAtOnce } from "../../rollout/mod.ts";
-import { checkProject, MemberVersions, ownerOf } from "../checks/mod.ts";
+import { checkProject, ownerOf } from "../checks/mod.ts";
 import type { Driver, MasterDependencies } from "../driver.ts";
 import { checkProjectLock } from "../project_lock.ts";
 import { checkNotPaused, newRecord, started } from "../starts.ts";
@@ -45,7 +44,6 @@ export class RedirectRequests {
 
       const target = targetIn(findDeployed(apps, server), request);
       if (isDeployed(old)) await this.#checkUnchanged(request, stampOf(old, clients));
-      await this.#dependencies.state.log?.enable(APP_FIELDS_0_8_GATE);
       const since = Math.floor(this.#dependencies.node.ports.clock.wallTime());
       const redirect = { program, target, since, lastRelease: old.lastRelease };
       const undeployed = this.#undeployed(old, by, since);
@@ -78,12 +76,8 @@ export class RedirectRequests {
 
   /** The checks that need neither the server nor a pause, and so precede both. */
   #checkPossible(request: Request, old: AppRecord, clients: readonly AppRecord[]): void {
-    const { secrets, membership, hold, state } = this.#dependencies;
-    const { roster } = this.#driver;
+    const { secrets, hold } = this.#dependencies;
     checkProject(ownerOf(old, secrets), { name: old.name, project: request.project });
-    const approved = clients.flatMap((client) => client.approved);
-    new MemberVersions(membership, roster).check("apps-0.8", '"replicated" needs', approved);
-    state.log?.checkKnown(APP_FIELDS_0_8_GATE);
     if (hold.holds(`app:${old.name}`)) throw heldError("No database is replaced");
     // A move that fails ends its clients' pauses, and half-restored data would then be served.
     for (const record of [old, ...clients]) if (record.pause?.restore) checkNotPaused(record);

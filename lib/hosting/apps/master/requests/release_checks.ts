@@ -5,9 +5,9 @@
  * allowed to vote have an application's files and secrets.
  */
 import { ClusterError } from "../../../../base/core/mod.ts";
+import { withVersionMarks } from "../../../../base/previous_release/mod.ts";
 import { heldError } from "../../../../cluster/state/mod.ts";
 import type { SecretVersions } from "../../../secrets/mod.ts";
-import { APP_STORE_TABLE } from "../../patroni_store/mod.ts";
 import {
   type Application,
   foreignSyntaxFaults,
@@ -26,9 +26,8 @@ import {
   isDeployed,
   type NamedMember,
   releaseOf,
-  rolloutOf,
 } from "../../records.ts";
-import { checkNotReplaced, redirectsIn } from "../../redirects.ts";
+import { checkNotReplaced } from "../../redirects.ts";
 import type { VolumePlan } from "../../volumes/mod.ts";
 import {
   checkForwarded,
@@ -46,7 +45,6 @@ import {
   checkSiteRaces,
   checkUserPool,
   makeRoom,
-  type MemberVersions,
   ownerOf,
   protectionNotes,
   type Room,
@@ -109,19 +107,12 @@ export interface Planned extends Checked {
 export class ReleaseChecks {
   readonly #dependencies: MasterDependencies;
   readonly #driver: Driver;
-  readonly #versions: MemberVersions;
   readonly #isRestricted: boolean;
 
   /** `isRestricted` says that the operator's token has the right `deploy`, but not `admin`. */
-  constructor(
-    dependencies: MasterDependencies,
-    driver: Driver,
-    versions: MemberVersions,
-    isRestricted: boolean,
-  ) {
+  constructor(dependencies: MasterDependencies, driver: Driver, isRestricted: boolean) {
     this.#dependencies = dependencies;
     this.#driver = driver;
-    this.#versions = versions;
     this.#isRestricted = isRestricted;
   }
 
@@ -142,8 +133,8 @@ export class ReleaseChecks {
     if (this.#isRestricted) this.#checkDeployToken(apps, proposal);
     const migrationConflict = isDeploy && hasMigration(application) && strayNote(before);
     if (migrationConflict) throw new ClusterError("ROLLOUT_CONFLICT", migrationConflict);
-    const approved = this.#withApproved(before, approve);
-    this.#checkClusterSupport(proposal, approved);
+    const approved = this.approve(before, approve);
+    this.#checkClusterSupport(proposal);
     checkSiblings(application, apps.values());
     checkPorts(before.name, application, apps);
     checkNameTargets(application, apps);
@@ -195,7 +186,6 @@ export class ReleaseChecks {
     const volumes = await new VolumeRequests(dependencies, this.#driver, apps)
       .plan(kind, record, application, volumeOn);
     if (application.standby && volumes) this.#checkHoldersVote(holdersOf(volumes, application));
-    if (volumes?.chosen !== undefined) this.#versions.checkChosenHolder(record);
     const live = releaseOf(record, record.live)?.application;
     const adopted = await checkDeclarations(dependencies.queues, application, live);
     const notes = [...checked.notes, ...secrets.notes, ...volumes?.notes ?? []];
@@ -214,22 +204,12 @@ export class ReleaseChecks {
     checkIdle(record);
   }
 
-  /** Adds approvals outside a deploy. They depend on no other record, and so need no lock. */
-  approve(record: AppRecord, nodes: readonly string[]): AppRecord {
-    const next = this.#withApproved(record, nodes);
-    for (const target of [record.live, rolloutOf(record)?.to ?? null]) {
-      const release = releaseOf(record, target);
-      if (release !== undefined) this.#versions.checkReadable(release.application, next);
-    }
-    return next;
-  }
-
   /**
    * The application as it is stored. If the token lacks `admin`, it is marked to run only in
    * isolation.
    */
   stored(application: Application): Application {
-    return this.#isRestricted ? withIsolationMark(application) : application;
+    return withVersionMarks(this.#isRestricted ? withIsolationMark(application) : application);
   }
 
   /**
@@ -238,14 +218,11 @@ export class ReleaseChecks {
    */
   #checkDeployToken(apps: Records, { before, application }: Proposal): void {
     checkGrant(before, application, apps.values());
-    this.#versions.check("operations", "A token without admin needs");
     this.#checkIsolated("A token without admin");
   }
 
-  /** Checks that the members' versions, their isolation and the state backend suit the release. */
-  #checkClusterSupport({ kind, number, application }: Proposal, record: AppRecord): void {
-    if (kind === "deploy") this.#versions.checkDeployable(application, record);
-    else this.#versions.checkReadable(application, record);
+  /** Checks that the members' isolation and the state backend suit the release. */
+  #checkClusterSupport({ number, application }: Proposal): void {
     if (needsIsolation(application)) {
       this.#checkIsolated(`Release ${number}, which no admin deployed,`);
     }
@@ -276,7 +253,7 @@ export class ReleaseChecks {
 
   #checkPatroniStore(): void {
     const { log } = this.#dependencies.state;
-    if (this.#driver.stores !== undefined) return log?.checkKnown(APP_STORE_TABLE);
+    if (this.#driver.stores !== undefined) return;
     const reason = log === undefined
       ? '"etcd" does not work with the etcd backend: connect the program to that etcd'
       : '"etcd" needs a secured cluster: create one with --secure';
@@ -295,18 +272,13 @@ export class ReleaseChecks {
     checkVotersIsolate(what, this.#driver.roster.hosts());
   }
 
-  /** An approval is for an id, so that no other machine inherits it by taking the name. */
-  #withApproved(record: AppRecord, nodes: readonly string[]): AppRecord {
+  /**
+   * Adds approvals. They depend on no other record, and so need no lock. An approval is for an id,
+   * so that no other machine inherits it by taking the name.
+   */
+  approve(record: AppRecord, nodes: readonly string[]): AppRecord {
     const members = nodes.map((node) => this.#dependencies.membership.directory.findOnly(node));
-    const next = withApproved(
-      record,
-      members.filter(({ id }) => !this.#driver.roster.isTrusted(id)),
-    );
-    if (next.maintenance && nodes.length > 0) this.#versions.checkMaintenance(next);
-    if (redirectsIn(record.project, this.#dependencies.table.copy.apps).length > 0) {
-      this.#versions.check("apps-0.8", 'A project with "replicated" needs', next.approved);
-    }
-    return next;
+    return withApproved(record, members.filter(({ id }) => !this.#driver.roster.isTrusted(id)));
   }
 }
 

@@ -1,5 +1,4 @@
 import { ClusterError } from "../../../../base/core/mod.ts";
-import { APP_FIELDS_GATE } from "../../app_table.ts";
 import { copiedVolume } from "../../copies/mod.ts";
 import {
   type AppReply,
@@ -8,7 +7,7 @@ import {
   withFilesOf,
 } from "../../protocol/mod.ts";
 import { type AppRecord, isDeployed } from "../../records.ts";
-import { compareWithSiblings, MemberVersions, withoutOldReleases } from "../checks/mod.ts";
+import { compareWithSiblings, withoutOldReleases } from "../checks/mod.ts";
 import { serveDrain } from "./drains.ts";
 import type { Driver, MasterDependencies } from "../driver.ts";
 import { ReleaseChecks } from "./release_checks.ts";
@@ -31,7 +30,6 @@ export class OperatorRequest {
   readonly #dependencies: MasterDependencies;
   readonly #driver: Driver;
   readonly #operator: Operator;
-  readonly #versions: MemberVersions;
   readonly #checks: ReleaseChecks;
   readonly #rollouts: RolloutRequests;
   readonly #projects: ProjectCommands;
@@ -41,15 +39,9 @@ export class OperatorRequest {
     this.#dependencies = dependencies;
     this.#driver = driver;
     this.#operator = operator;
-    this.#versions = new MemberVersions(dependencies.membership, driver.roster);
-    this.#checks = new ReleaseChecks(
-      dependencies,
-      driver,
-      this.#versions,
-      operator.isRestricted === true,
-    );
+    this.#checks = new ReleaseChecks(dependencies, driver, operator.isRestricted === true);
     this.#rollouts = new RolloutRequests(dependencies, driver, operator, this.#checks);
-    this.#projects = new ProjectCommands(dependencies, driver, this.#versions);
+    this.#projects = new ProjectCommands(dependencies, driver);
   }
 
   /** Serves a request, and starts over if a concurrent write changes an application's record. */
@@ -60,7 +52,6 @@ export class OperatorRequest {
     }
     while (true) {
       const apps = await this.#driver.read();
-      this.#versions.checkRequest(request, apps.size > 0, this.#dependencies.state);
       try {
         return await this.#serve(request, apps);
       } catch (error) {
@@ -161,8 +152,7 @@ export class OperatorRequest {
       }
       case "project": {
         const { secrets } = this.#dependencies;
-        const hosts = roster.hosts();
-        const view = await projectView(request.project, apps, secrets, hosts, this.#versions);
+        const view = await projectView(request.project, apps, secrets, roster.hosts());
         // The member that relayed the request filters by its rights. Only a voting one is trusted
         // to.
         return withFilesOf(view, () => this.#operator.isViaVoter === true);
@@ -200,14 +190,12 @@ export class OperatorRequest {
         return { target: await volumes.move(request), ...await volumesOf(request.app) };
       case "adopt-volume":
         if (request.previous) {
-          this.#versions.check("apps-0.5", "--previous needs");
           await new VolumeRestores(this.#dependencies, this.#driver).adoptPrevious(request);
           return await volumesOf(request.app);
         }
         if (request.copy !== undefined) {
           throw new ClusterError("BAD_REQUEST", '"copy" needs "previous"');
         }
-        this.#versions.check("operations", "Volumes need");
         if (copiedVolume(volumes.recordOf(request.app))?.[0] === request.volume) {
           const positions = await new VolumeRestores(this.#dependencies, this.#driver).adoptCopy(
             request,
@@ -216,7 +204,6 @@ export class OperatorRequest {
         }
         return { ...await volumes.adopt(request), ...await volumesOf(request.app) };
       case "convert-volumes": {
-        this.#versions.check("apps-0.8", "A conversion needs", apps.get(request.app)?.approved);
         const converting = await convertNext(this.#dependencies, this.#driver, apps, request);
         return { ...converting && { converting }, ...await volumesOf(request.app) };
       }
@@ -240,12 +227,6 @@ export class OperatorRequest {
 
   async #setMaintenance(request: AppRequest<"maintenance">, record: AppRecord): Promise<AppRecord> {
     if (!request.off === Boolean(record.maintenance)) return record;
-    if (!request.off) {
-      const { log } = this.#dependencies.state;
-      this.#versions.checkMaintenance(record);
-      log?.checkKnown(APP_FIELDS_GATE);
-      await log?.enable(APP_FIELDS_GATE);
-    }
     const since = Math.floor(this.#dependencies.node.ports.clock.wallTime());
     const next = { ...record, maintenance: request.off ? null : { since } };
     await this.#driver.write(record, next);

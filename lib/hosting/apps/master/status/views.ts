@@ -1,12 +1,12 @@
 import type { CertificateView } from "../../../certificates/mod.ts";
 import {
   type Application,
+  asWritten,
   hookNotes,
   needsIsolation,
   needsProxyPort,
   programsOf,
   releaseKindOf,
-  withIsolationMark,
 } from "../../config/mod.ts";
 import {
   type AppMemberView,
@@ -234,7 +234,9 @@ export function planView(
     readonly secrets: { readonly areLive: boolean };
     readonly notes: readonly Remark[];
   },
-): Omit<DeployPlan, "notes" | "warnings"> & Pick<PlanRemarks, "notes" | "warnings"> {
+):
+  & Omit<DeployPlan, "notes" | "warnings" | "hostLoss" | "remarks">
+  & Pick<PlanRemarks, "notes" | "warnings"> {
   const live = releaseOf(record, record.live);
   const placed = placedNames(application, placement);
   const changesOf = (field: "queues" | "schedules") =>
@@ -245,12 +247,9 @@ export function planView(
     reports.some(({ app, release, isCurrent, problem }) =>
       app === record.name && release === live?.number && isCurrent && problem === undefined
     );
-  // The mark is no change of the file.
-  const compared = live && needsIsolation(live.application)
-    ? withIsolationMark(application)
-    : application;
-  const isSame = live !== undefined && secrets.areLive &&
-    jsonEquals(compared as unknown as Json, live.application as unknown as Json);
+  const liveFile = live && asWritten(live.application);
+  const isSame = liveFile !== undefined && secrets.areLive &&
+    jsonEquals(application as unknown as Json, liveFile as unknown as Json);
   return {
     app: record.name,
     after: record.rollouts[0]?.number ?? 0,
@@ -269,7 +268,7 @@ export function planView(
         ...isolationOf(host),
       };
     }),
-    programs: changes(withEnv(live?.application), withEnv(compared)),
+    programs: changes(withEnv(liveFile), withEnv(application)),
     queues,
     schedules: changesOf("schedules"),
     warnings: warningsOf(application, admitted, placement, awaitsHosts(record, hosts))

@@ -2,6 +2,7 @@ import { assert, assertEquals, assertThrows } from "@std/assert";
 import {
   type Application,
   APPLICATION_FIELDS,
+  asWritten,
   needsIsolation,
   readApplication,
   withIsolationMark,
@@ -351,7 +352,7 @@ Deno.test("a token may trust fewer proxies, unless that changes whom a site admi
   }
 });
 
-Deno.test("a token keeps the trusted proxies that it could add before 0.8.0, and adds none", () => {
+Deno.test("a token keeps the trusted proxies of the live release, and adds none", () => {
   const trusting = (...ranges: string[]) =>
     changed({ "programs.site.http": { port: 8080, forward: true, trustedProxies: ranges } });
   const record = recordOf(trusting(), withIsolationMark(trusting("10.0.0.4")));
@@ -410,7 +411,8 @@ Deno.test("the grant is the latest deploy of an admin that succeeded", () => {
     '"a", which blog has',
     recordOf(changed({ "programs.tax.services": ["a"] }, BLOG)),
   );
-  assert(!needsIsolation(readApplication(withIsolationMark(wide))));
+  assertThrows(() => readApplication(withIsolationMark(wide)), TypeError, "not a known field");
+  assert(!needsIsolation(asWritten(withIsolationMark(wide))));
 });
 
 Deno.test("a full table of releases keeps the grant", () => {

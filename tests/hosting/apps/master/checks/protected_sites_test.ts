@@ -2,7 +2,6 @@
 import { assertEquals, assertMatch, assertThrows } from "@std/assert";
 import { ClusterError } from "../../../../../lib/base/core/mod.ts";
 import { type Application, readApplication } from "../../../../../lib/hosting/apps/config/mod.ts";
-import { capabilitiesFor } from "../../../../../lib/hosting/apps/master/checks/capabilities.ts";
 import {
   checkStaysProtected,
   protectionNotes,
@@ -95,16 +94,4 @@ Deno.test("a name for a login service must lead to the port of its URL", () => {
   const names = { sso: { program: "sso/sso", ports: [80] } };
   const read = () => fileOf(programs, { image: "shop", project: "shop", names });
   assertThrows(read, TypeError, "has port 9091: add it to names.sso.ports");
-});
-
-Deno.test("each field that admits visitors needs members of 0.8.0", () => {
-  const fields = [
-    { allowFrom: ["::1"] },
-    { forwardAuth: { url: "http://127.0.0.1:9091/" } },
-    { proxyProtocol: true, trustedProxies: ["::1"] },
-  ];
-  for (const field of fields) {
-    const file = fileOf({ web: { ...web, http: { ...web.http, ...field } } });
-    assertEquals(capabilitiesFor(file).at(-1)?.[0], "apps-0.8");
-  }
 });

@@ -2,8 +2,11 @@ import { assertEquals, assertMatch, assertThrows } from "@std/assert";
 import { autoHosts } from "../../../../../lib/hosting/apps/certificate_users.ts";
 import { type Application, readApplication } from "../../../../../lib/hosting/apps/config/mod.ts";
 import type { Entry } from "../../../../../lib/hosting/apps/files/mod.ts";
-import { checkSiteFiles, indexNotes } from "../../../../../lib/hosting/apps/files/site_files.ts";
-import { capabilitiesFor } from "../../../../../lib/hosting/apps/master/checks/capabilities.ts";
+import {
+  checkSiteFiles,
+  indexNotes,
+  staticDirectories,
+} from "../../../../../lib/hosting/apps/files/site_files.ts";
 import { checkForwarded } from "../../../../../lib/hosting/apps/master/checks/forwarders.ts";
 import { sharedHosts } from "../../../../../lib/hosting/apps/master/checks/neighbors.ts";
 import {
@@ -62,11 +65,7 @@ Deno.test("mistakes in a site's fields are named", () => {
   }
 });
 
-Deno.test("compress and headers need members of 0.8.0, and are stored only if given", () => {
-  for (const http of [{ compress: true }, { headers: { ETag: null, "Accept-Ranges": "none" } }]) {
-    assertEquals(capabilitiesFor(fileOf(http)).at(-1)?.[0], "apps-0.8");
-  }
-  assertEquals(capabilitiesFor(fileOf({})).filter(([name]) => name === "apps-0.8"), []);
+Deno.test("compress and headers are stored only if given", () => {
   assertEquals(JSON.stringify(fileOf({})).match(/compress|headers/), null);
 });
 
@@ -89,7 +88,7 @@ Deno.test("a release must have the regular files that its sites name", () => {
 Deno.test("only an application of static sites may serve its whole release", () => {
   const site = { static: "./", http: { port: 80 } };
   const read = (fields: object) => readApplication({ name: "shop", programs: { site }, ...fields });
-  assertEquals(capabilitiesFor(read({})).at(-1), ["apps-0.6", '"static": "."']);
+  assertEquals(staticDirectories(read({})), ["."]);
   assertThrows(() => read({ programs: { site, api: { command: "x" } } }), Error, "code of api");
   assertThrows(() => read({ volumes: { db: { path: "db" } } }), Error, "the volume db");
 });
@@ -104,19 +103,9 @@ Deno.test("a site without a start page is noted", () => {
   assertEquals(notesOf({ directory: "dist", fallback: "app.html" }, "dist/app.html"), "");
 });
 
-Deno.test("the new fields need this version, and redirected names get certificates", () => {
-  const http = {
-    path: "/a",
-    stripPath: true,
-    redirectFrom: ["B.test"],
-    upstream: "h2c",
-    maintenancePage: "x",
-  };
-  assertEquals(
-    [fileOf(http), fileOf({}, { static: "dist" })].flatMap(capabilitiesFor),
-    [...Object.keys(http), "static"].map((name) => ["apps-0.5", `"${name}"`]),
-  );
-  assertEquals(autoHosts(fileOf({ ...http, tls: "auto" }).programs["web"]!), ["a.test", "b.test"]);
+Deno.test("redirected names get certificates", () => {
+  const { programs } = fileOf({ redirectFrom: ["B.test"], tls: "auto" });
+  assertEquals(autoHosts(programs["web"]!), ["a.test", "b.test"]);
 });
 
 Deno.test("applications share a host if the same members serve all its prefixes", () => {

@@ -15,7 +15,6 @@ Deno.test("a move keeps every row, and only an admin's two commands lead back", 
   assertRun(await world.move(), 0, "Pausing shop-web", "pg-shop-db now serves");
   await world.writesTo("server");
   await world.runs("2:pg-shop-db");
-  assert(world.savedState(1).format > 4, "Version 0.7.0 would ignore the redirect");
 
   world.onCopy = () => assert(false, "The server was overwritten");
   assertRun(await world.move(), 0);

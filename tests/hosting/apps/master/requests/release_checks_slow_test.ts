@@ -2,10 +2,8 @@
  * Tests, on a simulated cluster, that the master's checks of a release also hold for rollbacks and
  * for concurrent requests.
  */
-import { assert, assertEquals } from "@std/assert";
-import { MemberVersions } from "../../../../../lib/hosting/apps/master/checks/capabilities.ts";
+import { assertEquals } from "@std/assert";
 import { Driver } from "../../../../../lib/hosting/apps/master/mod.ts";
-import { CAPABILITIES_TAG } from "../../../../../lib/base/core/mod.ts";
 import { DESK } from "../../../../cli/simulated_machines.ts";
 import { assertRun, DeployWorld, inject } from "../../deploy_world.ts";
 
@@ -61,19 +59,4 @@ Deno.test("of two concurrent deploys that use the same host name, exactly one st
     assertEquals(runs.filter(({ err }) => err.includes("would both serve a.test")).length, 1);
     assertEquals(world.ran("install", "v1"), [1]);
   }
-});
-
-Deno.test("a rollback that an older member could not read is refused at once", async () => {
-  using world = await DeployWorld.of([["--deploys"], ["--deploys"]]);
-  for (const version of ["v1", "v2"]) assertRun(await world.deploy({ version }), 0);
-  const old = { id: "old", name: "old", state: "alive", tags: { [CAPABILITIES_TAG]: "deploys" } };
-  const versions = new MemberVersions(
-    { members: () => [old] } as never,
-    { isTrusted: () => true } as never,
-  );
-  const refuse = () => versions.check("apps-0.5", '"replicas" needs');
-  using _old = inject(MemberVersions.prototype, "checkReadable", () => refuse);
-  const startedAt = world.machines.world.now;
-  assertRun(await world.run("rollback", "shop"), 1, "upgrade or remove old");
-  assert(world.machines.world.now - startedAt < 2_000);
 });

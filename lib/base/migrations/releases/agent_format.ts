@@ -1,0 +1,10 @@
+/**
+ * Up to 0.8.0, a member added 2 to the format of its saved state while that held a placement or
+ * maintenance, and 8 while it held a redirect or a pause. The contents have the same form.
+ */
+const ADDED: readonly number[] = [2, 8, 10];
+
+/** The format of a member's saved applications: 1 or 2, unless it is unknown. */
+export function upgradedAgentFormat(stored: unknown): unknown {
+  return [1, 2].find((format) => ADDED.some((added) => stored === format + added)) ?? stored;
+}

@@ -1,0 +1,37 @@
+/** What the master, the members and the `muster` command of 0.8.0 expect of a deploy. */
+
+/** Without this in the reply to its report, a member omits `needsRestart` and `noteCode`. */
+export const ACCEPTS_NEEDS_RESTART = { acceptsNeedsRestart: true } as const;
+
+/** For each of these top-level fields, the field that 0.8.0 adds to every program. */
+const VERSION_MARKS: Readonly<Record<string, string>> = {
+  env: "needsTopLevelEnv",
+  secrets: "needsTopLevelSecrets",
+  volumes: "needsVolumes",
+  uses: "needsUses",
+  names: "needsNames",
+  environmentOf: "needsEnvironments",
+  image: "needsImage",
+  runtime: "needsRuntime",
+  users: "needsImageUsers",
+  standby: "needsStandby",
+  project: "needsProject",
+};
+
+interface Application {
+  readonly programs: Readonly<Record<string, object>>;
+  readonly volumes?: Readonly<Record<string, { readonly seed?: unknown }>>;
+}
+
+/**
+ * An application as 0.8.0 would store it. A master of that release compares a deploy with the live
+ * release field by field, so without the marks it would roll out an unchanged file again.
+ */
+export function withVersionMarks<Stored extends Application>(application: Stored): Stored {
+  const marks = Object.keys(application).flatMap((field) => VERSION_MARKS[field] ?? []);
+  if (Object.values(application.volumes ?? {}).some(({ seed }) => seed)) marks.push("needsSeed");
+  const added = Object.fromEntries(marks.map((mark) => [mark, true]));
+  const programs = Object.entries(application.programs)
+    .map(([name, program]) => [name, { ...program, ...added }]);
+  return { ...application, programs: Object.fromEntries(programs) };
+}
