@@ -682,9 +682,9 @@ func (p *peer) reply(ctx context.Context, m message, b *branch, handler Handler)
 	body, err := p.participant.serve(ctx, b, m, handler)
 	reply := Fields{"type": "reply", "id": m.ID, "body": body}
 	if to, ok := body.(forward); ok && err == nil {
-		reply["forward"], reply["body"], err = to.service, to.body, p.require("forward")
-		if to.meta != nil && err == nil {
-			reply["meta"], err = to.meta, p.require("meta")
+		reply["forward"], reply["body"] = to.service, to.body
+		if to.meta != nil {
+			reply["meta"] = to.meta
 		}
 	}
 	if err != nil {
@@ -755,7 +755,6 @@ type peer struct {
 	onStart     func(*Worker) error
 	readsMeta   bool
 	finishTime  time.Duration // see FinishCalls
-	greeting    greeting
 	slots       slots
 	tickets     *tickets      // nil unless this is a worker
 	participant *participant  // nil unless the handlers take part in transactions
@@ -777,24 +776,6 @@ func newPeer(handlers map[string]Handler, write func(context.Context, []byte) er
 		retired: make(chan struct{}), drained: make(chan struct{}), closed: make(chan struct{}),
 		pending: map[uint64]chan message{}, serving: map[uint64]context.CancelFunc{},
 		opened: map[uint64]*streamEnd{}, served: map[uint64]*streamEnd{}}
-}
-
-// A greeting is a node's welcome, or its hello to a worker.
-type greeting struct {
-	Node         struct{ Name string }
-	Capabilities []string
-	Concurrency  int
-}
-
-// require returns NOT_SUPPORTED if the node lacks a protocol extension.
-func (p *peer) require(capability string) error {
-	for _, each := range p.greeting.Capabilities {
-		if each == capability {
-			return nil
-		}
-	}
-	return &Error{Code: "NOT_SUPPORTED", Started: new(bool), Details: map[string]any{"capability": capability},
-		Message: "Member " + p.greeting.Node.Name + " does not support " + capability + ": upgrade it"}
 }
 
 func (p *peer) send(ctx context.Context, fields Fields) error {
@@ -848,16 +829,6 @@ func (p *peer) unregister(id uint64) {
 func (p *peer) sendRequest(ctx context.Context, id uint64, request Fields, longest time.Duration) error {
 	if ctx.Err() != nil {
 		return contextError(ctx)
-	}
-	if request["tx"] != nil { // An older member would run the call outside the transaction.
-		if err := p.require("transactions"); err != nil {
-			return err
-		}
-	}
-	if request.meta()["required"] == true { // An older member would drop it.
-		if err := p.require("meta"); err != nil {
-			return err
-		}
 	}
 	p.update(func() {
 		if p.silentSince.IsZero() {
@@ -1016,12 +987,6 @@ func OpenStream(ctx context.Context, service string, body any, options ...Fields
 }
 
 func (p *peer) openStream(ctx context.Context, request Fields) (*Stream, error) {
-	if err := p.require("streams"); err != nil {
-		return nil, err
-	}
-	if err := p.require(joiningCapability); err != nil && request["tx"] != nil {
-		return nil, err
-	}
 	id, answer := p.register()
 	ctx, cancel := context.WithCancel(ctx)
 	s := &Stream{streamEnd: newStreamEnd(p, id, true), cancel: cancel, done: make(chan struct{})}
@@ -1316,8 +1281,12 @@ func readLines(input *bufio.Reader, node *peer, onHello func(services []string))
 			node.receive(m)
 			continue
 		}
-		_ = json.Unmarshal(m.raw, &node.greeting)
-		node.slots.limit = node.greeting.Concurrency
+		var hello greeting
+		_ = json.Unmarshal(m.raw, &hello)
+		if err := hello.checkVersion(); err != nil {
+			return err
+		}
+		node.slots.limit = hello.Concurrency
 		if node.onStart == nil {
 			onHello(m.Services)
 		} else {
@@ -1392,18 +1361,12 @@ func (w *Worker) Withdraw(ctx context.Context, service string) error {
 
 // Drain asks the node to end this worker once its calls are answered, and to start another.
 func (w *Worker) Drain() error {
-	if err := w.node.require("advertise"); err != nil {
-		return err
-	}
 	w.node.tickets.each(w.node.tickets.revoke)
 	return w.node.send(context.Background(), Fields{"type": "drain"})
 }
 
 func (w *Worker) ask(ctx context.Context, request, service string) error {
-	err := w.node.require("advertise")
-	if err == nil {
-		_, err = w.node.ask(ctx, Fields{"type": request, "services": []string{service}})
-	}
+	_, err := w.node.ask(ctx, Fields{"type": request, "services": []string{service}})
 	return err
 }
 
@@ -1616,7 +1579,7 @@ const (
 	branchService   = "muster.branch"
 	branchDatabases = 8 // their number is one digit of a gid
 
-	// joiningCapability covers own branches, staged jobs, and streams and events in transactions.
+	// joiningCapability is listed by a worker that serves streams in transactions.
 	joiningCapability = "transactions-0.5"
 )
 
@@ -2688,4 +2651,39 @@ func (s *slots) admit() {
 		}
 		t.start()
 	}
+}
+
+// clusterVersion is that of this release: 0.9.x is 9.
+const clusterVersion = 9
+
+// A greeting is a node's welcome, or its hello to a worker.
+type greeting struct {
+	Node         struct{ Name string }
+	Version      int
+	Capabilities []string
+	Concurrency  int
+}
+
+func (g greeting) version() int {
+	for _, each := range g.Capabilities {
+		if g.Version == 0 && each == "apps-0.8" { // Release 0.8.0 sends no version.
+			return 8
+		}
+	}
+	return g.Version
+}
+
+// checkVersion returns PROTOCOL_MISMATCH for a node that is more than one release behind.
+func (g greeting) checkVersion() error {
+	const oldest = clusterVersion - 1
+	if g.version() >= oldest {
+		return nil
+	}
+	name := g.Node.Name
+	if name == "" {
+		name = "The node"
+	}
+	return &Error{Code: "PROTOCOL_MISMATCH", Started: new(bool), Message: fmt.Sprintf(
+		"%s runs a Muster before 0.%d.0, which this library cannot use: "+
+			"upgrade the cluster to 0.%[2]d.0 first, or use the library of its version", name, oldest)}
 }

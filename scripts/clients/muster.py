@@ -598,8 +598,6 @@ WRITE_RETRY_S = 0.25  # After a write was refused for a reason that may pass.
 class JobHolder(Protocol):
     """What a job needs of its consumer."""
 
-    has_workflows: bool  # Whether the engine last said that it has them.
-
     def send(self, request: Message, traceparent: str | None = None) -> Message: ...
 
     def check_lease(self) -> None: ...
@@ -633,12 +631,8 @@ class JobWriter:
             if not reply.get("refused"):
                 return reply
             error = error_from(reply["refused"][self._token])
-            if not error.retryable or has_old_voter(error) or self._cancelled.wait(WRITE_RETRY_S):
+            if not error.retryable or self._cancelled.wait(WRITE_RETRY_S):
                 raise error
-
-
-def has_old_voter(error: ClusterError) -> bool:
-    return error.code == "NOT_READY" and "missing" in (error.details or {})
 
 
 DEFAULT_PORT = 8001
@@ -1950,7 +1944,6 @@ class Call:
 
     def forward(self, service: str, body: Any = None) -> Forward:
         """Hands the call over to another service: `return call.forward(service, body)`."""
-        self._node.require("forward")
         return Forward(service, body)
 
     def stream(
@@ -2010,7 +2003,6 @@ class Peer:
     def __init__(self, channel: Channel) -> None:
         self.channel = channel
         self.cluster: str | None = None
-        self.greeting: Message = {}  # The node's welcome, or its hello to a worker.
         self.retired = Cancellation()  # Set once new requests must go elsewhere.
         self.ended = threading.Event()  # Set once it is closed and its branches are given up.
         self.participant: Participant | None = None
@@ -2044,8 +2036,6 @@ class Peer:
     def ask(self, message: Message, deadline: Deadline) -> Any:
         """Sends a request once and returns its answer."""
         deadline.check()
-        if message.get("tx"):  # An older member would run the call outside the transaction.
-            self.require("transactions")
         number, answer = next(self._ids), None
         timeout_ms = max(1, int(min(deadline.remaining, MAX_CALL_S) * 1_000))
         data = encode({**message, "id": number, "timeoutMs": timeout_ms})
@@ -2067,16 +2057,8 @@ class Peer:
                 self.send({"type": "cancel", "id": number})
             self._close_if_drained()
 
-    def require(self, capability: str) -> None:
-        """Raises NOT_SUPPORTED if the node lacks a protocol extension."""
-        if capability not in self.greeting.get("capabilities", ()):
-            name = self.greeting["node"]["name"]
-            reason = f"Member {name} does not support {capability}: upgrade it"
-            raise ClusterError("NOT_SUPPORTED", reason, False, {"capability": capability}, False)
-
     def stream(self, message: Message, deadline: Deadline) -> Stream:
         """Sends a call as a stream."""
-        self.require("streams")
         deadline.check()
         number = next(self._ids)
         timeout_ms = max(1, int(min(deadline.remaining, MAX_STREAM_S) * 1_000))
@@ -2332,6 +2314,24 @@ def _der_element(data: bytes, tag: int) -> tuple[bytes, bytes]:
     return data[start : start + length], data[start + length :]
 
 
+CLUSTER_VERSION = 9  # That of this release: 0.9.x is 9.
+
+
+def check_version(greeting: Message) -> None:
+    """Raises PROTOCOL_MISMATCH for a node that is more than one release behind."""
+    # Release 0.8.0 sends no version.
+    implied = 8 if "apps-0.8" in greeting.get("capabilities", ()) else 0
+    oldest = CLUSTER_VERSION - 1
+    if greeting.get("version", implied) < oldest:
+        name = greeting.get("node", {}).get("name", "The node")
+        raise ClusterError(
+            "PROTOCOL_MISMATCH",
+            f"{name} runs a Muster before 0.{oldest}.0, which this library cannot use: "
+            f"upgrade the cluster to 0.{oldest}.0 first, or use the library of its version",
+            started=False,
+        )
+
+
 DIAL_S = 2  # For each address.
 DISCOVERED_MEMBERS = 8  # Enough to include every voter.
 
@@ -2375,7 +2375,7 @@ class Connector:
     def dial(self, deadline: Deadline, *requests: Message) -> Peer:
         """Connects to the next member that accepts the hello and the requests."""
         failures: list[str] = []
-        refusals: list[str] = []
+        refusals: list[ClusterError] = []
         candidates = self._candidates()
         for address in candidates:
             if failures and not deadline.remaining:
@@ -2387,10 +2387,13 @@ class Connector:
             except (OSError, ValueError, ClusterError) as error:
                 failures.append(f"{address} ({error})")
                 if isinstance(error, ClusterError) and not error.retryable:
-                    refusals.append(error.code)
+                    refusals.append(error)
+        for refusal in refusals:
+            if refusal.code == "PROTOCOL_MISMATCH":  # Waiting for the other members would not help.
+                raise ClusterError(refusal.code, refusal.message, started=False)
         text = f"Cannot connect to {', '.join(failures)}"
         if len(refusals) == len(candidates):
-            raise ClusterError(refusals[0], text, started=False)
+            raise ClusterError(refusals[0].code, text, started=False)
         raise ClusterError("NO_CLUSTER", text, True, started=False)
 
     def start(self, peer: Peer, handlers: Handlers, concurrency: int) -> None:
@@ -2444,6 +2447,7 @@ class Connector:
             return connection
 
         hello: Message = {"type": "hello", "protocol": 1, "role": "client"}
+        hello["version"] = CLUSTER_VERSION
         hello["capabilities"] = [*CAPABILITIES, "transactions", "one-phase"]
         if address not in self._addresses:
             hello["cluster"] = self._cluster  # Another cluster may have the address by now.
@@ -2455,8 +2459,9 @@ class Connector:
         peer = Peer(channel)
         try:
             peer.send(hello)
-            peer.greeting = unwrap(peer.read())
-            peer.cluster = peer.greeting.get("cluster")
+            welcome = unwrap(peer.read())
+            check_version(welcome)
+            peer.cluster = welcome.get("cluster")
             for request in requests:
                 peer.send(request)
                 unwrap(peer.read())
@@ -3558,9 +3563,9 @@ class StepDriver:
 class JobSteps:
     """The steps and waits of one run.
 
-    Steps go to the checkpoint, as in version 0.2.0, until the job needs records. Once the handler
-    has used a wait or `attempts`, a step returns, raises the application's error or CANCELLED, or
-    raises `Suspended`. History alone must not do that: a handler of 0.2.0 expects an error.
+    Steps go to the checkpoint until the job needs records. Once the handler has used a wait or
+    `attempts`, a step returns, raises the application's error or CANCELLED, or raises `Suspended`.
+    History alone must not do that: a handler with only plain steps expects an error.
     """
 
     def __init__(self, job: SteppedJob, holder: JobHolder, writer: JobWriter, run: JobRun) -> None:
@@ -3762,10 +3767,6 @@ class JobSteps:
         code = error.code if isinstance(error, ClusterError) else "TOO_LARGE"
         if code == "TOO_LARGE":
             return ClusterError("REJECT", f"The {what} cannot be stored: {error_text(error)}")
-        if code == "BAD_REQUEST" and not self._holder.has_workflows:
-            return ClusterError(
-                "NOT_READY", f"Workflows need Muster 0.3.0 on every member: {error}"
-            )
         return error
 
     async def _call(self, driver: StepDriver, scope: StepScope, action: Callable[[], Any]) -> Any:
@@ -3905,13 +3906,13 @@ class JobSteps:
             return self._save({**self._saved(), key: value})
 
     def _save(self, checkpoint: Message) -> bool:
-        """Replaces the checkpoint, unless that is too large and the engine has records."""
+        """Replaces the checkpoint, unless that is too large."""
         try:
             self._job.save(checkpoint)
         except ClusterError as error:
             if error.code not in ("TOO_LARGE", "BAD_REQUEST"):
                 self._run.refusal = error
-            if error.code != "TOO_LARGE" or not self._holder.has_workflows:
+            if error.code != "TOO_LARGE":
                 raise
             self._is_recording = True
             return False
@@ -4771,8 +4772,7 @@ class JobWorker:
                 attempts = deadline.narrow(STATE_TIMEOUT_S)
                 return self.session.request(body, attempts, QUEUE_SERVICE, traceparent=traceparent)
             except ClusterError as error:
-                is_futile = request["op"] == "spawn" and has_old_voter(error)
-                if not error.retryable or is_futile or not deadline.remaining:
+                if not error.retryable or not deadline.remaining:
                     raise
                 self.report(error)
 
@@ -4797,7 +4797,6 @@ class Consumer:
         opened = worker.send(deadline, {"op": "open"})
         self.jobs: dict[str, Job] = {}
         self.ended = Cancellation()
-        self.has_workflows = bool(opened.get("workflows"))
         self._worker = worker
         self._id: str = opened["consumer"]
         self._lease_s: float = opened["leaseMs"] / 1_000 - CONSUMER_MARGIN_S
@@ -4821,10 +4820,11 @@ class Consumer:
         """Starts jobs until it raises the reason to stop."""
         deadline = deadline.narrow(math.inf, self._retired)
         take = {"op": "take", "consumer": self._id, "cursor": 0, "waitMs": TAKE_WAIT_MS}
+        take["workflows"] = True  # This library reads the records of jobs.
         try:
             while True:
                 take["max"] = self._worker.wait_for_slots(deadline)
-                reply = self._take(deadline, take)
+                reply = self._worker.send(deadline, take)
                 take["cursor"] = reply["cursor"]
                 self._start(reply)
         except ClusterError as error:
@@ -4855,16 +4855,6 @@ class Consumer:
             self.ended.set()
         self._worker.session.on_close.discard(self.close)
         self._worker.consumers.discard(self)
-
-    def _take(self, deadline: Deadline, take: Message) -> Message:
-        if self.has_workflows:
-            try:
-                return self._worker.send(deadline, {**take, "workflows": True})
-            except ClusterError as error:
-                if error.code not in ("BAD_REQUEST", "NOT_SUPPORTED"):
-                    raise
-                self.has_workflows = False  # An older member. A heartbeat may bring better news.
-        return self._worker.send(deadline, take)
 
     def _start(self, reply: Message) -> None:
         with self._changed:
@@ -4916,7 +4906,6 @@ class Consumer:
                 reply = self.send({"op": "heartbeat", "consumer": self._id})
                 with self._changed:
                     self._held_until = sent_at + self._lease_s
-                    self.has_workflows = bool(reply.get("workflows"))
                     for token in self.jobs.keys() & reply["cancelled"]:
                         self.jobs[token]._abort()
         except ClusterError as error:
@@ -5543,7 +5532,6 @@ class Worker:
             self._node.handlers.pop(name, None)
 
     def _ask(self, request: str, name: str) -> None:
-        self._node.require("advertise")
         self._node.ask({"type": request, "services": [name]}, Deadline(None))
 
 
@@ -5563,9 +5551,10 @@ def serve(
         print(BY_HAND, file=sys.stderr)
     node = Peer(StdioChannel())
     try:
-        hello = node.greeting = node.read()
+        hello = node.read()
     except OSError:
         return
+    check_version(hello)
     ready = {"type": "ready", "ping": True, "ahead": True, "capabilities": CAPABILITIES}
     if transactional:
         node.participant = Participant(transactional)
@@ -5715,12 +5704,6 @@ class Client:
         return self._listing("schedule-list", "schedules")
 
     def _listing(self, op: str, field: str) -> list[Message]:
-        """Asks for all at once, as older members expect, or if that is too large, in pages."""
-        try:
-            return list(queue_request(self._session(), op)[field])
-        except ClusterError as error:
-            if error.code != "TOO_LARGE":
-                raise
         items: list[Message] = []
         page: Message = {"next": ""}
         while "next" in page:
@@ -5786,8 +5769,9 @@ class Client:
                     offer.update(transactional=True, prepared=participant.recover())
                 try:
                     peer = session.connector.dial(deadline, offer)
-                except ClusterError:
-                    if peer is None and not deadline.cancelled:
+                except ClusterError as error:
+                    is_final = peer is None or error.code == "PROTOCOL_MISMATCH"
+                    if is_final and not deadline.cancelled:
                         raise
                     deadline.sleep(REOFFER_S)
                 else:

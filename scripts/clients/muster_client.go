@@ -174,12 +174,6 @@ func (c *Client) Stream(
 	return c.session().stream(ctx, c.callRequest(service, body).with(options...))
 }
 
-// Supports reports whether the member in use has a protocol extension. It connects if necessary.
-func (c *Client) Supports(ctx context.Context, capability string) (bool, error) {
-	member, err := c.session().shared(ctx)
-	return err == nil && member.require(capability) == nil, err
-}
-
 func (c *Client) callRequest(service string, body any) Fields {
 	request := Fields{"type": "call", "service": service, "body": body}
 	if inbox := c.inbox.Load(); inbox != nil {
@@ -384,7 +378,7 @@ func openConnection(
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	c := &connection{frames: make(chan outgoingFrame)}
-	hello := Fields{"type": "hello", "protocol": 1, "role": "client",
+	hello := Fields{"type": "hello", "protocol": 1, "role": "client", "version": clusterVersion,
 		"capabilities": withMeta(transactionalCapabilities, options)}
 	if to.cluster != "" {
 		hello["cluster"] = to.cluster
@@ -422,8 +416,12 @@ func (c *connection) greet(hello Fields) error {
 		return err
 	}
 	c.cluster = welcome.Cluster
-	_ = json.Unmarshal(welcome.raw, &c.greeting)
-	return welcome.failure()
+	if err := welcome.failure(); err != nil {
+		return err
+	}
+	var node greeting
+	_ = json.Unmarshal(welcome.raw, &node)
+	return node.checkVersion()
 }
 
 // retire sends later requests to another member, which a worker does not have.
@@ -647,7 +645,8 @@ func (c *connector) dial(ctx context.Context, handlers map[string]Handler, optio
 	if c.invalid != nil {
 		return nil, c.invalid
 	}
-	var failures, refusals []string
+	var failures []string
+	var refusals []*Error
 	candidates := c.book.candidates(c.addresses)
 	for _, candidate := range candidates {
 		if ctx.Err() != nil {
@@ -660,15 +659,20 @@ func (c *connector) dial(ctx context.Context, handlers map[string]Handler, optio
 		}
 		failures = append(failures, fmt.Sprintf("%s (%v)", candidate.address, err))
 		if refusal := findError(err); refusal.Code != "" && !refusal.Retryable {
-			refusals = append(refusals, refusal.Code)
+			refusals = append(refusals, refusal)
 		}
 	}
 	if failures == nil {
 		return nil, contextError(ctx)
 	}
+	for _, refusal := range refusals {
+		if refusal.Code == "PROTOCOL_MISMATCH" { // Waiting for the other members would not help.
+			return nil, &Error{Code: refusal.Code, Message: refusal.Message, Started: new(bool)}
+		}
+	}
 	failure := unreachable(ctx, strings.Join(failures, ", "))
 	if failure.Retryable && len(refusals) == len(candidates) {
-		failure.Code, failure.Retryable = refusals[0], false
+		failure.Code, failure.Retryable = refusals[0].Code, false
 	}
 	return nil, failure
 }
@@ -735,7 +739,6 @@ type consumer struct {
 	mutex     sync.Mutex // guards the fields below
 	heldUntil time.Time
 	reason    error
-	workflows bool // whether the engine last said that it has them
 }
 
 // Work runs handler for each job until ctx ends or the client is closed, and then returns nil. Jobs
@@ -779,9 +782,6 @@ func (q Queue) Take(ctx context.Context, wait bool) (job *Job, release func(), e
 
 // TakeID is Take for the job with that id. It returns nil unless that job could run now.
 func (q Queue) TakeID(ctx context.Context, id string) (job *Job, release func(), err error) {
-	if err := q.client.session().require(ctx, joiningCapability); err != nil {
-		return nil, nil, err
-	}
 	return q.takeWith(ctx, false, Fields{"job": id})
 }
 
@@ -881,7 +881,7 @@ func (w *jobWorker) send(ctx context.Context, body Fields) (json.RawMessage, err
 		attempts, cancel := context.WithTimeout(ctx, stateTimeout)
 		reply, err := w.session.request(attempts, r)
 		cancel()
-		if !findError(err).Retryable || ctx.Err() != nil || body["op"] == "spawn" && hasOldVoter(err) {
+		if !findError(err).Retryable || ctx.Err() != nil {
 			return reply, err
 		}
 		w.OnError(err)
@@ -890,9 +890,8 @@ func (w *jobWorker) send(ctx context.Context, body Fields) (json.RawMessage, err
 
 func (w *jobWorker) openConsumer(ctx context.Context) (*consumer, error) {
 	type opened struct {
-		Consumer  string
-		LeaseMs   int64
-		Workflows bool
+		Consumer string
+		LeaseMs  int64
 	}
 	sentAt := time.Now()
 	reply, err := As[opened](w.send(ctx, Fields{"op": "open"}))
@@ -900,7 +899,7 @@ func (w *jobWorker) openConsumer(ctx context.Context) (*consumer, error) {
 		return nil, err
 	}
 	lease := time.Duration(reply.LeaseMs)*time.Millisecond - leaseMargin
-	c := &consumer{jobWorker: w, id: reply.Consumer, lease: lease, heldUntil: sentAt.Add(lease), workflows: reply.Workflows}
+	c := &consumer{jobWorker: w, id: reply.Consumer, lease: lease, heldUntil: sentAt.Add(lease)}
 	c.open, c.end = context.WithCancel(context.Background())
 	c.held, c.drop = context.WithCancel(valuesOnly{context.Background(), ctx})
 	w.session.consumers.Store(c, nil)
@@ -926,7 +925,8 @@ func (c *consumer) takeJobs(ctx context.Context) error {
 		for ; len(c.slots) < cap(c.slots); reserved++ {
 			c.slots <- struct{}{}
 		}
-		reply, err := As[taken](c.take(taking, Fields{"op": "take", "consumer": c.id, "cursor": cursor, "max": reserved}))
+		take := Fields{"op": "take", "consumer": c.id, "cursor": cursor, "max": reserved, "workflows": true}
+		reply, err := As[taken](c.send(taking, take))
 		if err != nil && taking.Err() == nil {
 			c.abort(err)
 		}
@@ -944,26 +944,6 @@ func (c *consumer) takeJobs(ctx context.Context) error {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	return c.reason
-}
-
-// take asks for jobs with records too, unless an older member refuses that.
-func (c *consumer) take(ctx context.Context, request Fields) (json.RawMessage, error) {
-	if c.hasWorkflows() {
-		reply, err := c.send(ctx, request.with(Fields{"workflows": true}))
-		if code := Code(err); code != "BAD_REQUEST" && code != "NOT_SUPPORTED" {
-			return reply, err
-		}
-		c.mutex.Lock()
-		c.workflows = false // A heartbeat may bring better news.
-		c.mutex.Unlock()
-	}
-	return c.send(ctx, request)
-}
-
-func (c *consumer) hasWorkflows() bool {
-	c.mutex.Lock()
-	defer c.mutex.Unlock()
-	return c.workflows
 }
 
 func (c *consumer) start(job delivery, timeout time.Duration) {
@@ -988,14 +968,13 @@ func (c *consumer) sendHeartbeats() {
 		sentAt := time.Now()
 		reply, err := As[struct {
 			Cancelled []string
-			Workflows bool
 		}](c.send(c.open, Fields{"op": "heartbeat", "consumer": c.id}))
 		if err != nil {
 			c.abort(err)
 			return
 		}
 		c.mutex.Lock()
-		c.heldUntil, c.workflows = sentAt.Add(c.lease), reply.Workflows
+		c.heldUntil = sentAt.Add(c.lease)
 		c.mutex.Unlock()
 		for _, token := range reply.Cancelled {
 			if cancel, ok := c.cancels.Load(token); ok {
@@ -1285,7 +1264,7 @@ func (s *session) askForTicket(ctx context.Context, r *route) bool {
 	defer listener.Close()
 	request := Fields{"type": "call", "service": "muster.direct", "inbox": r.inbox,
 		"body": Fields{"op": "ticket", "service": r.service, "socket": name, "resends": true}}
-	m, err := s.ask(ctx, request, func(member *connection) error { return member.require("direct") })
+	m, err := s.ask(ctx, request, nil)
 	if r.grant, err = As[grant](m.Body, err); err != nil || r.grant.Key == "" {
 		return false
 	}
@@ -1361,7 +1340,6 @@ func InProcess(handlers map[string]Handler, send func(message []byte)) (client *
 		send(data)
 		return nil
 	})
-	node.greeting.Capabilities = withMeta(capabilities, []ServeOption{ReadsMeta()})
 	return &Client{worker: node}, func(data []byte) error {
 		m, err := decode(data)
 		if err == nil {
@@ -1822,9 +1800,9 @@ const (
 // jobSteps has the steps and waits of one run. It follows "What a library does" in
 // docs/reference/queue-protocol.md.
 //
-// Steps go to the checkpoint, as in version 0.2.0, until the job needs records. Once the handler
-// has used a wait or Attempts, a step returns its value, the application's error or CANCELLED, or its
-// goroutine exits. History alone must not do that: a handler written for 0.2.0 expects an error.
+// Steps go to the checkpoint until the job needs records. Once the handler has used a wait or
+// Attempts, a step returns its value, the application's error or CANCELLED, or its goroutine exits.
+// History alone must not do that: a handler with only plain steps expects an error.
 type jobSteps struct {
 	job        *Job
 	run        *jobRun
@@ -2383,7 +2361,7 @@ func (s *jobSteps) saveCheckpoint(steps map[string]json.RawMessage, added ...str
 	if err != s.job.unstorable {
 		s.run.update(func() { s.run.refusal = err })
 	}
-	if Code(err) != "TOO_LARGE" || !s.hasHandler || !s.job.consumer.hasWorkflows() {
+	if Code(err) != "TOO_LARGE" || !s.hasHandler {
 		return false, err
 	}
 	s.run.update(func() { s.recording = true })
@@ -2460,7 +2438,7 @@ func (s *jobSteps) send(request Fields) (json.RawMessage, error) {
 		if refusal == nil {
 			return data, err
 		}
-		if !refusal.Retryable || hasOldVoter(refusal) || !sleep(s.run.live, writeRetryPause) {
+		if !refusal.Retryable || !sleep(s.run.live, writeRetryPause) {
 			return nil, refusal
 		}
 	}
@@ -2482,15 +2460,8 @@ func (s *jobSteps) endingAfter(what string, err error) runEnding {
 		return runEnding{action: "release"}
 	case code == "TOO_LARGE" || code == "":
 		err = &Error{Code: "REJECT", Message: fmt.Sprintf("The %s cannot be stored: %v", what, err)}
-	case code == "BAD_REQUEST" && !s.job.consumer.hasWorkflows():
-		err = &Error{Code: "NOT_READY", Message: fmt.Sprintf("Workflows need Muster 0.3.0 on every member: %v", err)}
 	}
 	return runEnding{failure: err}
-}
-
-func hasOldVoter(err error) bool {
-	details, _ := findError(err).Details.(map[string]any)
-	return Code(err) == "NOT_READY" && details["missing"] != nil
 }
 
 func backoffMs(first time.Duration, attempt int) int64 {
@@ -2520,8 +2491,8 @@ func (tx *Tx) Join(ctx context.Context) error {
 	tx.joining.Lock()
 	defer tx.joining.Unlock()
 	return tx.calls.track("join", func() error {
-		if err := node.require(joiningCapability); err != nil || tx.branch != nil {
-			return err
+		if tx.branch != nil {
+			return nil
 		}
 		joined, err := As[message](tx.client.Call(ctx, "muster.join-tx", tx.Token))
 		if err == nil {
@@ -2592,10 +2563,7 @@ func (c *Client) DoneIn(ctx context.Context, job *Job, ended func(isCommitted bo
 }
 
 func (c *Client) stage(ctx context.Context, token, kind string, effect Fields) error {
-	err := c.session().require(ctx, joiningCapability)
-	if err == nil {
-		_, err = c.Call(ctx, "muster.tx", Fields{"op": "stage", "tx": token, "effects": Fields{kind: []Fields{effect}}})
-	}
+	_, err := c.Call(ctx, "muster.tx", Fields{"op": "stage", "tx": token, "effects": Fields{kind: []Fields{effect}}})
 	return err
 }
 
@@ -2607,14 +2575,6 @@ func (c *Client) EventDone(ctx context.Context, event TopicEvent, failure error)
 	}
 	_, err := c.Call(ctx, "muster.events-done", outcome)
 	return err
-}
-
-func (s *session) require(ctx context.Context, capability string) error {
-	member, err := s.shared(ctx)
-	if err != nil {
-		return err
-	}
-	return member.require(capability)
 }
 
 // An Entry is a key with its value and metadata.
@@ -3021,7 +2981,8 @@ func (c *Client) Serve(
 	for hasOffered := false; ctx.Err() == nil; {
 		member, err := c.offer(ctx, handlers, concurrency, options)
 		if err != nil {
-			if !hasOffered && ctx.Err() == nil {
+			isFinal := !hasOffered || Code(err) == "PROTOCOL_MISMATCH"
+			if isFinal && ctx.Err() == nil {
 				return err
 			}
 			sleep(ctx, reofferPause)
@@ -3095,22 +3056,22 @@ func (c *Client) Queues(ctx context.Context) ([]QueueInfo, error) {
 	return queues, nil
 }
 
-// readListing asks for all at once, as older members expect, or if that is too large, in pages.
+// readListing asks for one page after another.
 func readListing[T any](ctx context.Context, c *Client, op string) ([]T, error) {
 	all := []T{}
-	for fields := Fields(nil); ; {
+	for after := ""; ; {
 		page, err := As[struct {
 			Queues, Schedules []T
 			Next              string
-		}](c.askQueues(ctx, op, fields))
-		if err != nil && (fields != nil || Code(err) != "TOO_LARGE") {
+		}](c.askQueues(ctx, op, Fields{"after": after}))
+		if err != nil {
 			return nil, err
 		}
 		all = append(append(all, page.Queues...), page.Schedules...)
-		if err == nil && page.Next == "" {
+		if page.Next == "" {
 			return all, nil
 		}
-		fields = Fields{"after": page.Next}
+		after = page.Next
 	}
 }
 
@@ -4744,11 +4705,6 @@ func (s *Subscription) read() error {
 }
 
 func (s *Subscription) open() error {
-	if s.request["transactional"] == true {
-		if err := s.session.require(s.ctx, joiningCapability); err != nil {
-			return err
-		}
-	}
 	call := Fields{"type": "call", "service": "muster.subscribe", "body": s.request, "idleMs": 0}
 	stream, err := s.session.stream(s.ctx, call)
 	if err != nil {

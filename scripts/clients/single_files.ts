@@ -20,7 +20,7 @@ const GO_WORKER = [
   "worker",
 ]
   .concat("call_tracker", "guarded_conn", "meta", "participant", "sql_branch")
-  .concat("direct_socket", "direct_worker", "slots")
+  .concat("direct_socket", "direct_worker", "slots", "version")
   .map((name) => `${name}.go`);
 const GO_HEADER = /^([^]*?)^package muster\n\s*(?:import (\([^)]*\)|".*"))?/m;
 const PYTHON_LOCAL_IMPORT = /^from \.(\w+) import (?:\([^)]*\)|.*)\n/gm;

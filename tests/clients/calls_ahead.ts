@@ -1,5 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { TextLineStream } from "@std/streams/text-line-stream";
+import { CLUSTER_VERSION } from "../support/clients/language.ts";
 import type { WorkerHost } from "./worker_host.ts";
 
 /** Plays a node that sends calls ahead, if the worker takes them. */
@@ -20,6 +21,7 @@ export async function checkCallsAhead(host: WorkerHost): Promise<void> {
       type: "hello",
       services: ["same", "ask"],
       concurrency: 1,
+      version: CLUSTER_VERSION,
       capabilities: ["advertise"],
     });
     let ready = await read();

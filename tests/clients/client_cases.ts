@@ -6,6 +6,7 @@ import { deadAddress, failureOf, LocalCluster } from "../support/local_cluster.t
 import { ClientProgram } from "../support/clients/client_program.ts";
 import { HungMember } from "./hung_member.ts";
 import type { Language } from "../support/clients/language.ts";
+import { checkClientVersions } from "./version_cases.ts";
 import { WatchedMember } from "./watched_member.ts";
 import { SlowService } from "../support/slow_service.ts";
 
@@ -160,6 +161,8 @@ export const FAILOVER_CASES: Readonly<Record<string, (language: Language) => Pro
     await using client = new ClientProgram(language, [deadAddress(), address]);
     assertEquals((await client.call("info") as JsonObject)["name"], "ada");
   },
+
+  "it uses only nodes that are at most one release behind": checkClientVersions,
 
   "of a member that hangs one call has no answer, and the next goes through another": async (
     language,

@@ -1,12 +1,15 @@
-import { writeFrame } from "./watched_member.ts";
+import type { JsonObject } from "../../lib/mod.ts";
+import { WELCOME, writeFrame } from "./watched_member.ts";
 
-/** A member that welcomes clients and then says nothing any more, as one that is stopped. */
+/** A member that answers the hello of each client and then says nothing, as one that is stopped. */
 export class HungMember implements AsyncDisposable {
+  /** What its clients have sent first. */
+  readonly hellos: JsonObject[] = [];
   readonly #listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   readonly #closed: Promise<void>;
 
-  constructor() {
-    this.#closed = this.#serve();
+  constructor(answer: object = WELCOME) {
+    this.#closed = this.#serve(answer);
   }
 
   /** Where it listens. */
@@ -19,17 +22,18 @@ export class HungMember implements AsyncDisposable {
     await this.#closed;
   }
 
-  async #serve(): Promise<void> {
+  async #serve(answer: object): Promise<void> {
     const links: Promise<void>[] = [];
-    for await (const link of this.#listener) links.push(readAll(link));
+    for await (const link of this.#listener) links.push(this.#greet(link, answer));
     await Promise.all(links);
   }
-}
 
-async function readAll(link: Deno.TcpConn): Promise<void> {
-  using _link = link;
-  const room = new Uint8Array(4_096);
-  await link.read(room); // the hello
-  await writeFrame(link, { type: "welcome", protocol: 1, node: {} });
-  while (await link.read(room).catch(() => null) !== null);
+  async #greet(link: Deno.TcpConn, answer: object): Promise<void> {
+    using _link = link;
+    const room = new Uint8Array(4_096);
+    const length = await link.read(room) ?? 0;
+    this.hellos.push(JSON.parse(new TextDecoder().decode(room.subarray(4, length))));
+    await writeFrame(link, answer);
+    while (await link.read(room).catch(() => null) !== null);
+  }
 }

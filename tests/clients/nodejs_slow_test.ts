@@ -18,7 +18,12 @@ const NODEJS = { name: "Node.js", interpreter: "node" };
 const build = withPackage("programs/worker.mjs");
 
 testLibrary({ ...NODEJS, client: ["node", "main.mjs"], build: withPackage("library/driver.mjs") });
-testLanguage({ ...NODEJS, worker: ["node", "main.mjs"], build, lacks: ["long numbers"] });
+testLanguage({
+  ...NODEJS,
+  worker: ["node", "main.mjs"],
+  build,
+  lacks: ["long numbers", "version check"],
+});
 
 Deno.test("the same worker runs on Deno without permissions", async () => {
   const worker = [Deno.execPath(), "run", "--no-prompt", "main.mjs"];

@@ -6,5 +6,5 @@ testLanguage({
   interpreter: "jq",
   worker: ["sh", `${PROGRAMS}worker.sh`],
   env: { CLIENTS },
-  lacks: ["advertising", "concurrency", "printing", "half pairs", "long numbers"],
+  lacks: ["version check", "advertising", "concurrency", "printing", "half pairs", "long numbers"],
 });

@@ -1,3 +1,8 @@
+import { CLUSTER_VERSION } from "../support/clients/language.ts";
+
+/** The least that a library accepts as an answer to its hello. */
+export const WELCOME: object = { type: "welcome", protocol: 1, version: CLUSTER_VERSION, node: {} };
+
 /** A member that tells one client who watches it a number of events, and nothing else. */
 export class WatchedMember implements AsyncDisposable {
   readonly #listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
@@ -33,7 +38,7 @@ export class WatchedMember implements AsyncDisposable {
     using link = this.#link = await this.#listener.accept();
     const room = new Uint8Array(4_096);
     await link.read(room); // the hello
-    await writeFrame(link, { type: "welcome", protocol: 1, node: {} });
+    await writeFrame(link, WELCOME);
     await link.read(room); // the watch
     const { id } = JSON.parse(new TextDecoder().decode(room).match(/{[^{}]*"watch"[^{}]*}/)![0]);
     await writeFrame(link, { type: "watch", id, members: [] });

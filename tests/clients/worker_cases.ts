@@ -5,11 +5,13 @@ import { eventually } from "../support/eventually.ts";
 import { failureOf } from "../support/local_cluster.ts";
 import { checkCallsAhead } from "./calls_ahead.ts";
 import type { Ability } from "../support/clients/language.ts";
+import { checkWorkerVersion } from "./version_cases.ts";
 import type { WorkerHost } from "./worker_host.ts";
 
 /** Cases that take more than to read, answer and call. */
 export const NEEDS: Readonly<Record<string, Ability>> = {
   "it advertises and withdraws services": "advertising",
+  "it refuses a node that is two releases behind": "version check",
   "U+0000 passes": "NUL",
   "half of a surrogate pair passes": "half pairs",
   "a whole number that would arrive as another fails that call": "long numbers",
@@ -33,6 +35,8 @@ async function notesOf(host: WorkerHost, count = 0): Promise<string[]> {
 /** What every worker has to do, whatever it is written in. */
 export const WORKER_CASES: Readonly<Record<string, (host: WorkerHost) => Promise<void>>> = {
   "calls that are sent ahead wait their turn, and return on a recall": checkCallsAhead,
+
+  "it refuses a node that is two releases behind": checkWorkerVersion,
 
   "it advertises and withdraws services": async (host) => {
     await host.call("advertise", "added");

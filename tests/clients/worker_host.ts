@@ -97,7 +97,7 @@ export class WorkerHost implements AsyncDisposable {
   }
 
   /** Starts a second worker, whose node the test plays. */
-  spawn(): Deno.ChildProcess {
+  spawn(stderr: "inherit" | "piped" = "inherit"): Deno.ChildProcess {
     const { worker: [program = "", ...args], env = {} } = this.#language;
     return new Deno.Command(program, {
       args,
@@ -105,6 +105,7 @@ export class WorkerHost implements AsyncDisposable {
       env,
       stdin: "piped",
       stdout: "piped",
+      stderr,
     }).spawn();
   }
 

@@ -151,7 +151,7 @@ export const BLOCKING_CASES: typeof WORKFLOW_CASES = {
     }
   },
 
-  async "history does not hide the errors of plain steps from a handler of 0.2.0"(fixture) {
+  async "history does not hide the errors of plain steps"(fixture) {
     await using flows = await flowQueue(fixture, { historyMs: HOUR_MS });
     const undo = [["call", "caught"], ...REFUND];
     await flows.put("huge", [["try", [["big", "huge", 600_000]], undo]]);

@@ -37,16 +37,6 @@ export async function checkExtensions(
       [Symbol.asyncDispose]: () => program.stop(),
     };
   };
-  await test.step("a program for 0.4.0 keeps its own version of an extension", async () => {
-    Deno.writeTextFileSync(
-      `${cwd}/own_name.c`,
-      `#include <atmi.h>
-      #include <ndrstandard.h>
-      static long tpgetsrvid(void) { return 0; }
-      int main(void) { TPCONTEXT_T id = tpgetsrvid(); return (int)id; }`,
-    );
-    await shell(cwd, "buildclient -o own_name -f own_name.c; ./own_name");
-  });
   await test.step("XATMI_ADVERTISE adds and hides names", async () => {
     for (const [options, expected] of Object.entries(NAMES)) {
       await using server = await serve(options);

@@ -100,10 +100,10 @@ async function checkPortedMark(cwd: string): Promise<void> {
     `cd prefix/include; c++ -fsyntax-only -Wall -Werror -x c++ xatmi_ported.h &&
     for header in *.h; do cc -MM -MG $header | grep -q xatmi_ported || echo $header; done`,
   );
-  const released = "atmi fml1632 fml32 tx ubf userlog xa xatmi".split(" ");
+  const common = "atmi fml1632 fml32 tx ubf userlog xa xatmi".split(" ");
   assertEquals(
     unmarked.split(/\s+/).filter((name) => name && !/^(xatmi_|muster)/.test(name)).sort(),
-    released.map((name) => `${name}.h`).sort(),
+    common.map((name) => `${name}.h`).sort(),
   );
   const symbols = await shell(cwd, "nm --defined-only prefix/lib/libxatmi.a");
   assertEquals(symbols.includes("xatmi_ported_program"), false);
@@ -116,7 +116,7 @@ export async function checkFields(cwd: string, test: Deno.TestContext): Promise<
   });
   await test.step("embedded buffers travel as nested objects", () => checkCalls(cwd));
   await test.step("mkfldhdr reads every type and encoding", () => checkTables(cwd));
-  await test.step("only headers that 0.3.0 lacked mark a program", () => checkPortedMark(cwd));
+  await test.step("only the vendors' own headers mark a program", () => checkPortedMark(cwd));
   await test.step("a program's own functions link, but not its short lengths", async () => {
     await checkDeclarations(cwd);
   });

@@ -5,7 +5,7 @@ import { outputOf } from "../support/output_of.ts";
 import { until } from "../support/polling.ts";
 import { shell } from "../support/xatmi/shell.ts";
 
-/** Uses the vendors' short names for its own purposes, and has stand-ins for what 0.3.0 lacked. */
+/** Uses the vendors' short names for its own purposes, and has stand-ins for parts of Muster. */
 const OWN_NAMES = `
 #include <atmi.h>
 #include <userlog.h>
@@ -27,19 +27,11 @@ int main(void) {
 }
 `;
 
-/** Has its own versions of names that the headers of 0.3.0 have gained since. */
-const STAND_INS = `
+/** Has its own version of a function that `atmi.h` declares. */
+const CLASHING_CLIENT = `
 #include <atmi.h>
-#include <fml1632.h>
-#include <ubf.h>
-typedef struct { int id; } TPCONTEXT_T, Bnext_state_t;
-enum { F_OFF, TPNOAUTH, TPABSOLUTE, FLD_PTR, BFLD_UBF, X_COMMON, TPED_TERM, Fboolco };
-static int tpexport(void) { return F_OFF; }
-static int Fboolco32(void) { return tpexport(); }
-static int tperrordetail(void) { return Fboolco32(); }
-int tpsprio(void) { return tperrordetail(); }
-int tpgetctxt(TPCONTEXT_T *context) { return context->id = tpsprio(); }
-void F(TPSVCINFO *request) { tpreturn(TPFAIL, tpgetctxt(&(TPCONTEXT_T){1}), request->data, 0, 0); }
+static int tpexport(void) { return 0; }
+int main(void) { return tpexport(); }
 `;
 
 const TUXEDO_SERVER = `
@@ -128,11 +120,9 @@ async function checkMakefiles(cwd: string): Promise<void> {
     "udataobj/ndebug.h": "#define STAND_IN 100\n",
     "engine.c": "int engine(void) { return 4; }\n",
     "tuxedo.c": TUXEDO_SERVER,
-    "own_tx.c": "#include <atmi.h>\nenum { TX_OK };\nint main _((void)) { return TX_OK; }\n",
     "endurox.c": ENDUROX_CLIENT,
     "wrong.c": `${ENDUROX_CLIENT}int wrong = undeclared;\n`,
-    "stand_ins.c": STAND_INS,
-    "miscalled.c": "#include <atmi.h>\nint main(void) { return tpsprio(1); }\n",
+    "clashing.c": CLASHING_CLIENT,
     "careless.c": CARELESS_CLIENT,
     "unlinked.c": UNLINKED_CLIENT,
     "udataobj/atmi.h": "#error the header of a vendor\n",
@@ -147,8 +137,6 @@ async function checkMakefiles(cwd: string): Promise<void> {
     buildclient -o own -f '-Iudataobj own.c' -l '-Ludataobj -lengine' && ./own
     SOURCES='tux*.c' buildserver -o tuxedo -t -r NONE -s :F -sG:F -f '$SOURCES' engine.o -l -ltux
     printf 'VIEW v\\nlong n - 1 - - 0\\nEND\\n' >v.v && viewc32 -n -d prefix/udataobj v.v
-    buildserver -o stand_ins -s F -f stand_ins.c
-    buildclient -o own_tx -f own_tx.c
     buildclient -o endurox -a endurox.c && ./endurox
     cc $CFLAGS -Iprefix/include -DXATMI_ENDUROX_NAMES endurox.c -Lprefix/lib -latmiclt -lubf -lnstd
     for header in Uunix Usignal exassert ndrstandard nstdutil nstopwatch ubfutil; do
@@ -181,7 +169,7 @@ async function checkMakefiles(cwd: string): Promise<void> {
   assert(message.includes("undeclared") && !message.includes("Balloc"), message);
   assertMatch(await shell(cwd, "buildclient -f careless.c 2>&1"), /added -DXATMI_ENDUROX_NAMES/);
   await assertRejects(() => shell(cwd, "buildclient -f unlinked.c"), Error, "undefined reference");
-  await assertRejects(() => shell(cwd, "CFLAGS= buildclient -f miscalled.c"), Error, "too few");
+  await assertRejects(() => shell(cwd, "buildclient -f clashing.c"), Error, "conflicting types");
 }
 
 export async function checkHeaders(installed: string, test: Deno.TestContext): Promise<void> {

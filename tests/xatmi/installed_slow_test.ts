@@ -18,7 +18,6 @@ import { DatabaseServer } from "../support/database_server.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { outputOf } from "../support/output_of.ts";
 import { until } from "../support/polling.ts";
-import { HAS_RELEASES } from "../support/release.ts";
 import { hooks } from "../messaging/transactions/support.ts";
 import { watchForcedPath } from "../hosting/workers/direct/forced_path.ts";
 import { checkAcceptedWork } from "./accepted_work.ts";
@@ -34,7 +33,7 @@ import { checkPostgresql } from "./postgresql_checks.ts";
 import { FIELD_TABLES } from "../support/xatmi/programs.ts";
 import { checkRecords } from "./record_checks.ts";
 import { shell } from "../support/xatmi/shell.ts";
-import { checkOlderRelease, checkSharedDeploy, checkTransactions } from "./transaction_checks.ts";
+import { checkSharedDeploy, checkTransactions } from "./transaction_checks.ts";
 import { checkVendors } from "./vendor_checks.ts";
 
 const SERVICES = "TOUPPER,ECHO,FAIL,RECORD,ACT,CHAT";
@@ -505,11 +504,6 @@ testWith(NEEDS, "XATMI programs run on a cluster", async (cwd, test) => {
   await buildClerks(cwd);
   await test.step("the PostgreSQL switch", (test) => checkPostgresql(cwd, test));
   await test.step("joining transactions", (test) => checkTransactions(cwd, test));
-  await test.step({
-    name: "beside release 0.4.0",
-    ignore: !HAS_RELEASES,
-    fn: (test) => checkOlderRelease(cwd, test),
-  });
   await test.step("deploys of programs that share services", () => checkSharedDeploy(cwd));
   await test.step("the bank, under kills", () => proveXatmiBank(cwd, { seconds: 0 }));
   await test.step("the example", () => checkExample(cwd, (script) => shell(cwd, script)));

@@ -4,8 +4,6 @@ import { connect, type Json, type Node } from "../../lib/mod.ts";
 import { LocalCluster } from "../support/local_cluster.ts";
 import { outputOf } from "../support/output_of.ts";
 import { until } from "../support/polling.ts";
-import { ProcessCluster } from "../support/process_cluster.ts";
-import { HAS_RELEASES, mainOf } from "../support/release.ts";
 import { FIELD_TABLES } from "../support/xatmi/programs.ts";
 import { shell } from "../support/xatmi/shell.ts";
 
@@ -103,20 +101,6 @@ async function checkSecured(cwd: string, test: Deno.TestContext): Promise<void> 
     await client.onNotify(told.resolve);
     await client.call("TELL", "hello", PATIENT);
     assertEquals(await told.promise, "hello");
-  });
-  await test.step({
-    name: "a client that moves to a 0.3.0 member still gets its messages",
-    ignore: !HAS_RELEASES,
-    async fn() {
-      await using released = new ProcessCluster(await mainOf("0c841ad3"));
-      const old = await released.start("old", node, "--observer", "--token", await joinToken());
-      // Its first login is slow, and the program would then move on to another member.
-      await using _warm = await connect({ clusterip: [old.address], token: full });
-      const lost = await cluster.join(node, { token: await joinToken() });
-      node.handle("end-member", () => void lost.leave());
-      await awaitServices([lost], ["end-member", "TELL"]);
-      await run(["older"], full, { MUSTER_CLUSTERIP: `${lost.address},${old.address}` });
-    },
   });
 }
 

@@ -7,13 +7,11 @@ import { LocalCluster } from "../support/local_cluster.ts";
 import { outputOf } from "../support/output_of.ts";
 import { until } from "../support/polling.ts";
 import { ProcessCluster } from "../support/process_cluster.ts";
-import { HAS_RELEASES, mainOf } from "../support/release.ts";
+import { HAS_RELEASES, LAST_RELEASE, mainOf } from "../support/release.ts";
 import { FIELD_TABLES } from "../support/xatmi/programs.ts";
 import { shell } from "../support/xatmi/shell.ts";
 
 const CALLS = 600;
-/** The last release without frames and mailboxes. */
-const RELEASE = "82234e66";
 const ENV = {
   ...FIELD_TABLES,
   VIEWDIR32: "path-views",
@@ -58,16 +56,16 @@ export async function checkPaths(cwd: string, test: Deno.TestContext): Promise<v
   }
   const expected = await run("new", "new", { MUSTER_DIRECT: "off" });
   assert(expected.filter((line) => line.includes(": 0 0 ")).length > CALLS * 0.7, `${expected}`);
-  const framesSeen = async () => Number(await node.call("new-frames", null));
+  const framesSeen = async (server: Library) => Number(await node.call(`${server}-frames`, null));
   /** Checks that runs print the same, until many of their calls have taken a path. */
   async function checkRun(path: Path, ...[client, server, env]: Parameters<typeof run>) {
     const before = await directCalls(node, server, path);
-    const frames = await framesSeen();
+    const frames = await framesSeen(server);
     await until(async () => {
       assertEquals(await run(client, server, env), expected);
       return await directCalls(node, server, path) > before + CALLS / 4;
     });
-    assertEquals(await framesSeen() > frames, client === "new" && server === "new");
+    assert(await framesSeen(server) > frames);
   }
 
   await test.step("a socket changes no buffer", () =>
@@ -82,25 +80,24 @@ export async function checkPaths(cwd: string, test: Deno.TestContext): Promise<v
     assertEquals(program.status().workers[0]?.pid, pid);
   });
   await test.step({
-    name: `libraries and nodes of ${RELEASE} work with new ones`,
+    name: `libraries and nodes of ${LAST_RELEASE} work with new ones`,
     ignore: !HAS_RELEASES,
     async fn() {
       await shell(
         cwd,
         `mkdir old
-        git -C "$CLIENTS/../.." archive ${RELEASE}:scripts/clients/c | tar -x -C old
+        git -C "$CLIENTS/../.." archive ${LAST_RELEASE}:scripts/clients/c | tar -x -C old
         make -j2 -C old install PREFIX="$PWD/old/prefix" CFLAGS=-O0`,
       );
       await build(cwd, "old");
       const old = await node.serve("old", serverOf(cwd, "old"));
       await until(() => old.status().workers[0]?.state === "ready");
-      await checkRun("socket", "old", "new");
-      await checkRun("socket", "new", "old");
-      await checkRun("socket", "old", "old");
+      await checkRun("mailbox", "old", "new");
+      await checkRun("mailbox", "new", "old");
 
       const programs = { old: serverOf(cwd, "old"), new: serverOf(cwd, "new") };
       Deno.writeTextFileSync(`${cwd}/old/services.json`, JSON.stringify({ programs }));
-      await using processes = new ProcessCluster(await mainOf(RELEASE));
+      await using processes = new ProcessCluster(await mainOf(LAST_RELEASE));
       const released = await processes.start(
         "old",
         undefined,

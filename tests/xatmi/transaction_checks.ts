@@ -3,22 +3,18 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import { connect, type ServedProgram } from "../../lib/mod.ts";
 import { DatabaseServer } from "../support/database_server.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
-import { until, whenReady } from "../support/polling.ts";
+import { until } from "../support/polling.ts";
 import { ProcessCluster } from "../support/process_cluster.ts";
-import { mainOf } from "../support/release.ts";
 import { auditing, Books, type Step } from "./books.ts";
 import {
   clerk,
-  CLERK_SOURCES,
   entriesOf,
   LANGUAGES,
   LEDGER_SCHEMA,
   messagesIn,
   runScript,
   untilFinished,
-  untilRuns,
 } from "../support/xatmi/clerks.ts";
-import { shell } from "../support/xatmi/shell.ts";
 import { startProgram } from "../support/cli_harness.ts";
 
 const QUEUE = { backoffMs: 1, maxBackoffMs: 1, attempts: 100 };
@@ -316,80 +312,4 @@ export async function checkSharedDeploy(cwd: string): Promise<void> {
   }
   assertMatch((await deploy("other", "fourth")).err, /LISTED/);
   await untilFinished(client);
-}
-
-/** Checks the new forms beside a member of release 0.4.0, and a server linked against it. */
-export async function checkOlderRelease(cwd: string, test: Deno.TestContext): Promise<void> {
-  await shell(
-    cwd,
-    `mkdir released
-    git -C "$CLIENTS/../.." archive 5bc46062:scripts/clients/c | tar -x -C released
-    export CFLAGS=-O0
-    make -j2 -C released install PREFIX="$PWD/released/prefix"
-    released/prefix/bin/buildserver -o released-clerk ${CLERK_SOURCES}`,
-  );
-  const programs = Object.fromEntries(LANGUAGES.map((language) => {
-    const [name, XATMI_AUTOTRAN] = [`${language}-old`, `${language}-auto`];
-    return [name, clerk(cwd, language, name, `offer:${XATMI_AUTOTRAN}`, { XATMI_AUTOTRAN })];
-  }));
-  const file = `${cwd}/released/services.json`;
-  Deno.writeTextFileSync(file, JSON.stringify({ programs }));
-  await using processes = new ProcessCluster(await mainOf("5bc46062"));
-  const old = await processes.start(
-    "old",
-    undefined,
-    "--volatile-transactions",
-    "--services",
-    file,
-  );
-  await using cluster = new LocalCluster();
-  const node = await cluster.join(old.address, { volatileTransactions: true });
-  await node.serve("front", clerk(cwd, "c", "front"));
-  const back = await node.serve(
-    "back",
-    clerk(cwd, "c", "back", "offer:SHARED subscribe:news(back)"),
-  );
-  await node.serve("linked", clerk(cwd, "released", "linked", "offer:SHARED"));
-  await whenReady(() => node.queue("in").create(QUEUE));
-  for (const name of Object.keys(programs)) await untilRuns(node, name, "call:back(put:in(a))");
-  const books = new Books(node, () => entriesOf(node, cwd, ["front", "back", "linked", "c-old"]));
-  const step = auditing(test, books);
-  const byName = /\bold\b.* does not support transactions-0\.5/;
-  for (const language of LANGUAGES) {
-    await step(`an older member refuses each form by name, in ${language}`, async () => {
-      const server = `${language}-old`;
-      await books.aborts(server, "begin book:# commit", byName);
-      await books.aborts(`${language}-auto`, "book:#", byName);
-      await books.aborts(server, "subscribe:other(back)", byName);
-      await books.aborts("front", `begin talk:${server}(book:#) commit`, byName);
-      for (
-        const work of ["put:in(b)", "get:in", "get:in(a)", "talk:back(book:#)", "post:news(book:#)"]
-      ) {
-        await books.aborts("front", `begin book:# call:${server}(${work}) commit`, byName);
-      }
-    });
-  }
-  await step("an older master refuses a participant's messages, and decides the rest", async () => {
-    await books.aborts("front", "begin call:back(book:# put:in(b)) commit", byName);
-    await books.aborts("front", "begin get:in(a) commit", byName);
-    await books.commits(
-      "front",
-      "begin book:# talk:back(book:#) post:news(book:#) call:c-old(book:#) commit",
-    );
-    assertEquals(await messagesIn(node, "in"), ["a", "a"]);
-  });
-  await step("it lets no other program confirm a branch", () => checkHolder(books, back));
-  await step("a server that was linked against it behaves as before", async () => {
-    await books.commits("front", "begin book:# call:linked(book:#) commit");
-    await books.aborts("linked", "begin", /TPETRAN/);
-    for (
-      const work of [
-        "call:linked(put:in(b))",
-        "call:linked(talk:back(level))",
-        "talk:linked(book:#)",
-      ]
-    ) {
-      await books.aborts("front", `begin ${work} commit`, /TPETRAN/);
-    }
-  });
 }

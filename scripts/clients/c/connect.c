@@ -156,6 +156,7 @@ static muster_error *greet(const muster_connector *self, muster_link *link, cons
     cJSON *hello = muster_allocated(
         cJSON_Parse("{\"type\":\"hello\",\"protocol\":1,\"role\":\"client\",\"batch\":true,"
                     "\"capabilities\":[\"streams\",\"forward\",\"transactions\"]}"));
+    muster_put(hello, "version", cJSON_CreateNumber(CLUSTER_VERSION));
     muster_put_string(hello, "cluster", *cluster ? cluster : NULL);
     muster_put_string(hello, "token", secret);
     muster_buffer text = {0};
@@ -167,7 +168,7 @@ static muster_error *greet(const muster_connector *self, muster_link *link, cons
     while (!error && !link->greeting) error = exchange(link, deadline);
     if (error) return error;
     link->has_batches = cJSON_IsTrue(cJSON_GetObjectItem(link->greeting, "batch"));
-    if (muster_field_is(link->greeting, "type", "welcome")) return NULL;
+    if (muster_field_is(link->greeting, "type", "welcome")) return muster_check_version(link);
     if (*muster_string_at(link->greeting, "code")) return muster_error_from(link->greeting);
     return unreachable("it is not a Muster node");
 }
@@ -212,6 +213,7 @@ static muster_error *dial(muster_client *client, int64_t deadline) {
     muster_buffer failures = {0};
     char code[64] = ""; /* of the first refusal */
     bool is_refused = true;
+    muster_error *mismatch = NULL;
     muster_link *link = NULL;
     client->is_dialing = true;
     int64_t round = self->attempts;
@@ -236,11 +238,18 @@ static muster_error *dial(muster_client *client, int64_t deadline) {
         describe(&failures, &address, error);
         is_refused = is_refused && !error->retryable;
         if (!*code) snprintf(code, sizeof code, "%s", error->code);
-        muster_error_free(error);
+        if (!mismatch && strcmp(error->code, "PROTOCOL_MISMATCH") == 0) {
+            mismatch = error;
+        } else {
+            muster_error_free(error);
+        }
     }
     muster_error *error = NULL;
     if (link) {
         adopt(client, link);
+        muster_error_free(mismatch);
+    } else if (mismatch) { /* Waiting for the other members would not help. */
+        error = mismatch;
     } else {
         error = muster_error_new(is_refused ? code : "NO_CLUSTER", "Cannot connect to %s",
                                  muster_terminated(&failures));

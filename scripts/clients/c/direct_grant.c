@@ -86,7 +86,7 @@ void muster_ask_for_grant(muster_client *client, muster_grant *grant, const char
                           muster_options options, muster_buffer *input) {
     uint64_t random[2];
     char name[sizeof "muster-" + 2 * sizeof random];
-    if (muster_direct_is("off") || !muster_supports(client, "direct")) return;
+    if (muster_direct_is("off")) return;
     if (getentropy(random, sizeof random) != 0) return;
     snprintf(name, sizeof name, "muster-%016" PRIx64 "%016" PRIx64, random[0], random[1]);
     int listener = muster_direct_open(name, true);

@@ -62,15 +62,8 @@ cJSON *muster_post_in(muster_client *client, const char *topic, const cJSON *bod
                       const muster_options *options, muster_error **out) {
     const char *token = options ? muster_token_of(options) : NULL;
     if (!token) return muster_post(client, topic, body, wait, options, out);
-    muster_error *error = muster_require_now(client, TRANSACTIONS_0_5);
-    /* A transactional subscriber refuses an older member's event, which only `wait` reports. */
-    bool is_older = error && strcmp(error->code, "NOT_SUPPORTED") == 0;
-    cJSON *reply = NULL;
-    if (!error || is_older) {
-        muster_error_free(error);
-        reply =
-            post(client, topic, body, wait || is_older, is_older ? NULL : token, options, &error);
-    }
+    muster_error *error;
+    cJSON *reply = post(client, topic, body, wait, token, options, &error);
     bool must_abort = error && !is_refusal(error);
     if (must_abort && options->tx) muster_tx_set_abort_only(options->tx, error->message);
     if (must_abort && !options->tx) muster_set_abort_only(options->parent);
@@ -384,8 +377,6 @@ muster_subscription *muster_listen_in(muster_client *client, const char *pattern
                                       muster_listener listener, void *data, muster_error **out) {
     if (!listener || !pattern)
         return muster_report(out, muster_missing(listener ? "pattern" : "listener"));
-    muster_error *error = muster_require_now(client, TRANSACTIONS_0_5);
-    if (error) return muster_report(out, error);
     cJSON *request = muster_object_with("pattern", pattern);
     muster_put_string(request, "group", group);
     muster_put(request, "transactional", cJSON_CreateTrue());

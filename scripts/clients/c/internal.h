@@ -35,12 +35,10 @@ enum {
     STATE_MS = 10000,       /* for a retried request: outlasts a hung member and an election */
     SECRET_BYTES = 52,      /* a token's id and secret */
     PIN_BYTES = 64,
+    CLUSTER_VERSION = 9,    /* that of this release: 0.9.x is 9 */
     REASON_BYTES = 500,     /* what the cluster keeps of the reason for an abort */
     CREDIT_STEP_BYTES = 65536,
 };
-
-/* The capability for own branches, staged jobs, and streams and events in transactions. */
-#define TRANSACTIONS_0_5 "transactions-0.5"
 
 /* Times are milliseconds of the monotonic clock. */
 #define NEVER INT64_MAX
@@ -306,8 +304,8 @@ void muster_link_read(muster_link *link);
 void muster_link_parse(muster_link *link,
                        void (*take)(void *context, muster_link *, cJSON *, bool is_lossy),
                        void *context);
-/* Returns NOT_SUPPORTED if the node lacks a protocol extension, and otherwise NULL. */
-muster_error *muster_require(const muster_link *link, const char *capability);
+/* Returns PROTOCOL_MISMATCH for a node that is more than one release behind, and otherwise NULL. */
+muster_error *muster_check_version(const muster_link *link);
 
 /* client.c. All but the first four are locked. */
 
@@ -350,9 +348,6 @@ void muster_close_link(muster_client *client, muster_link *link);
 
 /* Sends a worker's request about one service. The node answers it like a call. */
 muster_error *muster_ask_node(muster_client *client, const char *type, const char *service);
-
-/* Like muster_require, for the member in use. It connects if need be. */
-muster_error *muster_require_now(muster_client *client, const char *capability);
 
 /* A request that is safe to repeat. */
 typedef struct muster_retry {

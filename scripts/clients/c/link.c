@@ -177,11 +177,19 @@ void muster_link_parse(muster_link *link,
     if (link->is_garbled) link->is_closed = true;
 }
 
-muster_error *muster_require(const muster_link *link, const char *capability) {
-    const cJSON *known = cJSON_GetObjectItem(link->greeting, "capabilities");
-    if (muster_has_string(known, capability)) return NULL;
+static int64_t version_of(const cJSON *greeting) {
+    if (cJSON_HasObjectItem(greeting, "version")) return muster_count_at(greeting, "version");
+    /* Release 0.8.0 sends no version. */
+    return muster_has_string(cJSON_GetObjectItem(greeting, "capabilities"), "apps-0.8") ? 8 : 0;
+}
+
+muster_error *muster_check_version(const muster_link *link) {
+    int oldest = CLUSTER_VERSION - 1;
+    if (version_of(link->greeting) >= oldest) return NULL;
     const char *name = muster_string_at(cJSON_GetObjectItem(link->greeting, "node"), "name");
-    muster_error *error = muster_error_new(
-        "NOT_SUPPORTED", "Member %s does not support %s: upgrade it", name, capability);
-    return muster_unstarted(muster_detailed(error, "capability", capability));
+    return muster_error_new(
+        "PROTOCOL_MISMATCH",
+        "%s runs a Muster before 0.%d.0, which this library cannot use: "
+        "upgrade the cluster to 0.%d.0 first, or use the library of its version",
+        *name ? name : "The node", oldest, oldest);
 }

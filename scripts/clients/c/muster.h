@@ -252,9 +252,6 @@ cJSON *muster_finish(muster_pending *pending, muster_error **error);
 /* Cancels the call unless it has finished, and frees it. Its transaction can no longer commit. */
 void muster_cancel(muster_pending *pending);
 
-/* Whether the member in use has a protocol extension. False while there is no connection. */
-bool muster_supports(muster_client *client, const char *capability);
-
 /* Lets the call run, discards its answer, and frees it. A stream is cancelled instead. */
 void muster_detach(muster_pending *pending);
 

@@ -281,9 +281,9 @@ static muster_error *ask_to_join(muster_tx *tx) {
         return muster_error_new("NOT_SUPPORTED",
                                 "Only a transactional worker can join its own transaction");
     }
-    muster_error *error = muster_require_now(client, TRANSACTIONS_0_5);
+    muster_error *error;
     const cJSON *token = cJSON_GetObjectItem(tx->begun, "tx");
-    if (!error) tx->joined = muster_request(client, "muster.join-tx", token, NULL, &error);
+    tx->joined = muster_request(client, "muster.join-tx", token, NULL, &error);
     return error;
 }
 

@@ -98,9 +98,9 @@ static muster_error *stage(muster_client *client, const muster_options *options,
     muster_put_string(request, "tx", muster_token_of(options));
     muster_put(effects, kind, muster_array_of(effect));
     muster_put(request, "effects", effects);
-    muster_error *error = muster_require_now(client, TRANSACTIONS_0_5);
+    muster_error *error;
     muster_options patient = {.timeout_ms = STATE_MS};
-    if (!error) cJSON_Delete(muster_request(client, "muster.tx", request, &patient, &error));
+    cJSON_Delete(muster_request(client, "muster.tx", request, &patient, &error));
     cJSON_Delete(request);
     if (error && (error->retryable || muster_in_doubt(error))) { /* It may still be added. */
         if (options->tx) muster_tx_set_abort_only(options->tx, error->message);
@@ -365,8 +365,7 @@ muster_job *muster_dequeue(muster_client *client, const char *queue, int wait_ms
 
 muster_job *muster_dequeue_id(muster_client *client, const char *queue, const char *id,
                               muster_error **out) {
-    muster_error *error = id ? muster_require_now(client, TRANSACTIONS_0_5) : muster_missing("id");
-    return error ? muster_report(out, error) : dequeue(client, queue, id, 0, out);
+    return id ? dequeue(client, queue, id, 0, out) : muster_report(out, muster_missing("id"));
 }
 
 const cJSON *muster_job_message(const muster_job *job) { return job->message; }

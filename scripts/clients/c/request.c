@@ -119,13 +119,8 @@ static muster_error *send_call(muster_pending *pending, muster_buffer *message, 
     }
     if (error) return error;
     muster_link *link = client->current;
-    if (kind == STREAM && (error = muster_require(link, "streams"))) return error;
-    bool is_conversation = kind == STREAM && muster_token_of(options);
-    if (is_conversation && (error = muster_require(link, TRANSACTIONS_0_5))) return error;
-    if (options->meta && (error = muster_require(link, "meta"))) return error;
-    if (token) { /* An older member would run the call outside the transaction. */
+    if (token) {
         muster_begin_field(message, "tx");
-        if ((error = muster_require(link, "transactions"))) return error;
         if ((error = muster_encode_string(message, token))) return error;
     }
     now = muster_now();
@@ -204,25 +199,6 @@ muster_pending *muster_start(muster_client *client, const char *service, const c
 muster_pending *muster_open_stream(muster_client *client, const char *service, const cJSON *body,
                                    const muster_options *options, muster_error **error) {
     return start(client, service, body, options, STREAM, error);
-}
-
-bool muster_supports(muster_client *client, const char *capability) {
-    if (!client || !capability) return false;
-    pthread_mutex_lock(&client->mutex);
-    const cJSON *greeting = client->current ? client->current->greeting : NULL;
-    bool is_listed = muster_has_string(cJSON_GetObjectItem(greeting, "capabilities"), capability);
-    pthread_mutex_unlock(&client->mutex);
-    return is_listed;
-}
-
-muster_error *muster_require_now(muster_client *client, const char *capability) {
-    muster_error *error = muster_check_client(client);
-    if (error) return error;
-    pthread_mutex_lock(&client->mutex);
-    error = acquire_link(client, muster_deadline(STATE_MS));
-    if (!error) error = muster_require(client->current, capability);
-    pthread_mutex_unlock(&client->mutex);
-    return error;
 }
 
 static bool is_done(const void *pending) { return !((const muster_pending *)pending)->link; }
@@ -344,7 +320,6 @@ muster_error *muster_ask_node(muster_client *client, const char *type, const cha
     muster_append_text(&message, "]}");
     pthread_mutex_lock(&client->mutex);
     if (!error) error = muster_check_size(&message);
-    if (!error) error = muster_require(client->current, "advertise");
     if (!error) error = acquire_link(client, NEVER);
     if (!error) {
         pending->link = client->current;

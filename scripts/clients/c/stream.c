@@ -103,10 +103,6 @@ cJSON *muster_forward_with(muster_call *call, const char *service, const cJSON *
     if (call->window.sent > 0) {
         return muster_fail(call, "HANDLER_FAILED", "A call cannot be forwarded after a chunk");
     }
-    const muster_link *link = muster_client_of(call)->current;
-    muster_error *error = muster_require(link, "forward");
-    if (!error && meta) error = muster_require(link, "meta");
-    if (error) return muster_fail_with(call, error);
     free(call->forward);
     cJSON_Delete(call->forward_meta);
     call->forward = muster_allocated(strdup(service));

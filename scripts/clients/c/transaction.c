@@ -18,23 +18,6 @@ static cJSON *ask(muster_tx *tx, cJSON *body, int timeout_ms, muster_error **err
     return muster_ask(tx->client, retry, body, error);
 }
 
-/* Takes the request. */
-static cJSON *send_begin(muster_client *client, cJSON *request, bool defers, muster_error **error) {
-    muster_retry retry = {.service = "muster.tx", .timeout_ms = STATE_MS};
-    if (!defers) return muster_ask(client, retry, request, error);
-    cJSON *deferring = muster_copy(request);
-    muster_put(deferring, "deferLog", cJSON_CreateTrue());
-    muster_error *refusal;
-    cJSON *begun = muster_ask(client, retry, deferring, &refusal);
-    if (refusal && strcmp(refusal->code, "BAD_REQUEST") == 0) { /* from an older member */
-        muster_error_free(refusal);
-        return muster_ask(client, retry, request, error);
-    }
-    cJSON_Delete(request);
-    muster_report(error, refusal);
-    return begun;
-}
-
 muster_tx *muster_begin(muster_client *client, int timeout_ms, const char *idempotency_id,
                         muster_error **error) {
     muster_error *refusal = muster_check_client(client);
@@ -53,7 +36,9 @@ muster_tx *muster_begin(muster_client *client, int timeout_ms, const char *idemp
     if (client->ended_transactions) muster_put(request, "acknowledged", client->ended_transactions);
     client->ended_transactions = NULL;
     pthread_mutex_unlock(&client->mutex);
-    cJSON *begun = send_begin(client, request, defers, error);
+    if (defers) muster_put(request, "deferLog", cJSON_CreateTrue());
+    muster_retry retry = {.service = "muster.tx", .timeout_ms = STATE_MS};
+    cJSON *begun = muster_ask(client, retry, request, error);
     if (!begun) return NULL;
     if (!*muster_string_at(begun, "tx")) {
         const char *id = muster_string_at(begun, "id");

@@ -281,8 +281,7 @@ void muster_stop(muster_client *client) {
     pthread_mutex_lock(&client->mutex);
     muster_worker *worker = client->worker;
     muster_revoke_tickets(worker);
-    muster_error *unsupported = muster_require(client->current, "advertise");
-    if (unsupported || !worker->is_ready) {
+    if (!worker->is_ready) {
         begin_exit(worker);
     } else if (!worker->wants_drain) {
         /* Exiting at once would lose the calls that are on their way. The node ends the input. */
@@ -291,7 +290,6 @@ void muster_stop(muster_client *client) {
         muster_link_queue(client->current, drain, strlen(drain));
         muster_transmit(client, client->current, false);
     }
-    muster_error_free(unsupported);
     pthread_mutex_unlock(&client->mutex);
 }
 
@@ -399,7 +397,14 @@ static bool serve(muster_worker *worker) {
     pthread_mutex_lock(&client->mutex);
     while (!link->greeting && !link->is_closed) muster_poll(client, NEVER);
     pthread_mutex_unlock(&client->mutex);
-    if (link->greeting) run_threads(worker);
+    muster_error *mismatch = link->greeting ? muster_check_version(link) : NULL;
+    if (mismatch) {
+        fprintf(stderr, "muster: %s: %s\n", mismatch->code, mismatch->message);
+        muster_error_free(mismatch);
+        worker->has_failed = true;
+    } else if (link->greeting) {
+        run_threads(worker);
+    }
     fcntl(link->output, F_SETFL, flags);
     if (link->is_garbled) fputs("muster: the input is not JSON\n", stderr);
     return !link->is_garbled && !worker->has_failed;

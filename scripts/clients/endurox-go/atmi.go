@@ -3655,13 +3655,11 @@ func (all xatmi_autotran) timeoutOf(service string) time.Duration {
 }
 
 type xatmi_Client struct {
-	cluster   *muster_Client
-	tables    xatmi_tables
-	timeout   time.Duration
-	joinsOwn  bool          // its server takes part in every transaction that it begins
-	unawaited chan struct{} // has an item for each unfinished call without a reply
-	unread    int32         // atomic: 1 once ACall has sent something that the node may not have read
-	flushing  sync.Mutex    // two calls of Flush would each hold a part of unawaited
+	cluster  *muster_Client
+	tables   xatmi_tables
+	timeout  time.Duration
+	joinsOwn bool  // its server takes part in every transaction that it begins
+	unread   int32 // atomic: 1 once ACall has sent something that the node may not have read
 }
 
 type xatmi_Reply struct {
@@ -3685,7 +3683,7 @@ func (t xatmi_Tables) Dial(ctx context.Context, config muster_Config) (*xatmi_Cl
 }
 
 func (t xatmi_Tables) newClient() (c *xatmi_Client, err error) {
-	c = &xatmi_Client{tables: t.tables, unawaited: make(chan struct{}, xatmi_unawaitedCalls)}
+	c = &xatmi_Client{tables: t.tables}
 	c.timeout, err = xatmi_secondsIn("XATMI_TIMEOUT", xatmi_defaultTimeout)
 	return c, err
 }
@@ -3709,24 +3707,6 @@ func (c *xatmi_Client) Flush() {
 	defer cancel()
 	if atomic.SwapInt32(&c.unread, 0) == 1 {
 		_, _ = c.cluster.Call(ctx, "echo", nil) // The member reads calls in order.
-	}
-	c.flushing.Lock()
-	defer c.flushing.Unlock()
-	held := 0
-	for held < xatmi_unawaitedCalls && c.reserve(ctx) {
-		held++
-	}
-	for ; held > 0; held-- {
-		<-c.unawaited
-	}
-}
-
-func (c *xatmi_Client) reserve(ctx context.Context) bool {
-	select {
-	case c.unawaited <- struct{}{}:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 
@@ -3823,26 +3803,8 @@ func (c *xatmi_Client) CallNoReply(ctx context.Context, service string, data any
 	}
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
-	hasHandoffs, err := c.cluster.Supports(ctx, "handoff")
-	if err != nil {
-		return xatmi_wrap(xatmi_numberOf(err), err)
-	}
-	if hasHandoffs {
-		_, err = c.call(ctx, service, b, xatmi_descriptor{NoReply: true}, "no-reply")
-		return err
-	}
-	if !c.reserve(ctx) {
-		return xatmi_fail(xatmi_TPETIME, "%d calls without a reply are still running", xatmi_unawaitedCalls)
-	}
-	go func() {
-		defer func() { <-c.unawaited }()
-		ctx, cancel := context.WithTimeout(context.Background(), xatmi_longestCall)
-		defer cancel()
-		if _, err := c.call(ctx, service, b, xatmi_descriptor{NoReply: true}, nil); err != nil && muster_Code(err) != "TPESVCFAIL" {
-			log.Printf("xatmi: a call of %s without a reply failed: %v", service, err)
-		}
-	}()
-	return nil
+	_, err = c.call(ctx, service, b, xatmi_descriptor{NoReply: true}, "no-reply")
+	return err
 }
 
 func (c *xatmi_Client) prepare(ctx context.Context, service string, data any, handoff any) (func(context.Context) (xatmi_Reply, error), error) {
@@ -4459,10 +4421,8 @@ func (c *xatmi_Client) Post(ctx context.Context, event string, data any) (_ int,
 	defer cancel()
 	events := []muster_Fields{{"topic": xatmi_topicOfEvent(event), "body": c.tables.stored(b, xatmi_descriptor{})}}
 	request := muster_Fields{"events": events, "wait": true}
-	if tx != nil { // A transactional subscriber refuses the events of a member without this.
-		if canJoin, err := c.cluster.Supports(ctx, "transactions-0.5"); canJoin || err != nil {
-			request["tx"] = tx.token
-		}
+	if tx != nil {
+		request["tx"] = tx.token
 	}
 	counts, err := muster_As[struct{ Deliveries, Jobs int }](
 		c.send(xatmi_WithoutTransaction(ctx), "muster.publish", request, nil))
@@ -5697,7 +5657,6 @@ const (
 	xatmi_nameBytes       = 128 // of a service, queue or event
 	xatmi_expressionBytes = 255 // of an event expression or filter, as in other implementations
 	xatmi_corrIDBytes     = 32  // TMCORRIDLEN
-	xatmi_unawaitedCalls  = 32  // calls without a reply on a node without handoffs: half of a worker's 64
 	xatmi_localForwards   = 16  // within one server in a transaction, to end a cycle
 
 	xatmi_jsonDepth    = 56        // levels of a JSON buffer: a message has 64, and wraps the buffer in a few
@@ -7367,11 +7326,6 @@ func (c *muster_Client) Stream(
 	return c.session().stream(ctx, c.callRequest(service, body).with(options...))
 }
 
-func (c *muster_Client) Supports(ctx context.Context, capability string) (bool, error) {
-	member, err := c.session().shared(ctx)
-	return err == nil && member.require(capability) == nil, err
-}
-
 func (c *muster_Client) callRequest(service string, body any) muster_Fields {
 	request := muster_Fields{"type": "call", "service": service, "body": body}
 	if inbox := c.inbox.Load(); inbox != nil {
@@ -7803,7 +7757,7 @@ func muster_openConnection(
 	ctx, cancel := context.WithTimeout(ctx, muster_dialTimeout)
 	defer cancel()
 	c := &muster_connection{frames: make(chan muster_outgoingFrame)}
-	hello := muster_Fields{"type": "hello", "protocol": 1, "role": "client",
+	hello := muster_Fields{"type": "hello", "protocol": 1, "role": "client", "version": muster_clusterVersion,
 		"capabilities": muster_withMeta(muster_transactionalCapabilities, options)}
 	if to.cluster != "" {
 		hello["cluster"] = to.cluster
@@ -7841,8 +7795,12 @@ func (c *muster_connection) greet(hello muster_Fields) error {
 		return err
 	}
 	c.cluster = welcome.Cluster
-	_ = json.Unmarshal(welcome.raw, &c.greeting)
-	return welcome.failure()
+	if err := welcome.failure(); err != nil {
+		return err
+	}
+	var node muster_greeting
+	_ = json.Unmarshal(welcome.raw, &node)
+	return node.checkVersion()
 }
 
 func (c *muster_connection) retire() {
@@ -8053,7 +8011,8 @@ func (c *muster_connector) dial(ctx context.Context, handlers map[string]muster_
 	if c.invalid != nil {
 		return nil, c.invalid
 	}
-	var failures, refusals []string
+	var failures []string
+	var refusals []*muster_Error
 	candidates := c.book.candidates(c.addresses)
 	for _, candidate := range candidates {
 		if ctx.Err() != nil {
@@ -8066,15 +8025,20 @@ func (c *muster_connector) dial(ctx context.Context, handlers map[string]muster_
 		}
 		failures = append(failures, fmt.Sprintf("%s (%v)", candidate.address, err))
 		if refusal := muster_findError(err); refusal.Code != "" && !refusal.Retryable {
-			refusals = append(refusals, refusal.Code)
+			refusals = append(refusals, refusal)
 		}
 	}
 	if failures == nil {
 		return nil, muster_contextError(ctx)
 	}
+	for _, refusal := range refusals {
+		if refusal.Code == "PROTOCOL_MISMATCH" { // Waiting for the other members would not help.
+			return nil, &muster_Error{Code: refusal.Code, Message: refusal.Message, Started: new(bool)}
+		}
+	}
 	failure := muster_unreachable(ctx, strings.Join(failures, ", "))
 	if failure.Retryable && len(refusals) == len(candidates) {
-		failure.Code, failure.Retryable = refusals[0], false
+		failure.Code, failure.Retryable = refusals[0].Code, false
 	}
 	return nil, failure
 }
@@ -8124,7 +8088,6 @@ type muster_consumer struct {
 	mutex     sync.Mutex // guards the fields below
 	heldUntil time.Time
 	reason    error
-	workflows bool // whether the engine last said that it has them
 }
 
 func (q muster_Queue) Take(ctx context.Context, wait bool) (job *muster_Job, release func(), err error) {
@@ -8132,9 +8095,6 @@ func (q muster_Queue) Take(ctx context.Context, wait bool) (job *muster_Job, rel
 }
 
 func (q muster_Queue) TakeID(ctx context.Context, id string) (job *muster_Job, release func(), err error) {
-	if err := q.client.session().require(ctx, muster_joiningCapability); err != nil {
-		return nil, nil, err
-	}
 	return q.takeWith(ctx, false, muster_Fields{"job": id})
 }
 
@@ -8231,7 +8191,7 @@ func (w *muster_jobWorker) send(ctx context.Context, body muster_Fields) (json.R
 		attempts, cancel := context.WithTimeout(ctx, muster_stateTimeout)
 		reply, err := w.session.request(attempts, r)
 		cancel()
-		if !muster_findError(err).Retryable || ctx.Err() != nil || body["op"] == "spawn" && muster_hasOldVoter(err) {
+		if !muster_findError(err).Retryable || ctx.Err() != nil {
 			return reply, err
 		}
 		w.OnError(err)
@@ -8240,9 +8200,8 @@ func (w *muster_jobWorker) send(ctx context.Context, body muster_Fields) (json.R
 
 func (w *muster_jobWorker) openConsumer(ctx context.Context) (*muster_consumer, error) {
 	type opened struct {
-		Consumer  string
-		LeaseMs   int64
-		Workflows bool
+		Consumer string
+		LeaseMs  int64
 	}
 	sentAt := time.Now()
 	reply, err := muster_As[opened](w.send(ctx, muster_Fields{"op": "open"}))
@@ -8250,7 +8209,7 @@ func (w *muster_jobWorker) openConsumer(ctx context.Context) (*muster_consumer, 
 		return nil, err
 	}
 	lease := time.Duration(reply.LeaseMs)*time.Millisecond - muster_leaseMargin
-	c := &muster_consumer{muster_jobWorker: w, id: reply.Consumer, lease: lease, heldUntil: sentAt.Add(lease), workflows: reply.Workflows}
+	c := &muster_consumer{muster_jobWorker: w, id: reply.Consumer, lease: lease, heldUntil: sentAt.Add(lease)}
 	c.open, c.end = context.WithCancel(context.Background())
 	c.held, c.drop = context.WithCancel(muster_valuesOnly{context.Background(), ctx})
 	w.session.consumers.Store(c, nil)
@@ -8262,25 +8221,18 @@ func (w *muster_jobWorker) openConsumer(ctx context.Context) (*muster_consumer, 
 	return c, nil
 }
 
-func (c *muster_consumer) hasWorkflows() bool {
-	c.mutex.Lock()
-	defer c.mutex.Unlock()
-	return c.workflows
-}
-
 func (c *muster_consumer) sendHeartbeats() {
 	for muster_sleep(c.open, muster_clamp(c.lease/3, 0, muster_heartbeatInterval)) {
 		sentAt := time.Now()
 		reply, err := muster_As[struct {
 			Cancelled []string
-			Workflows bool
 		}](c.send(c.open, muster_Fields{"op": "heartbeat", "consumer": c.id}))
 		if err != nil {
 			c.abort(err)
 			return
 		}
 		c.mutex.Lock()
-		c.heldUntil, c.workflows = sentAt.Add(c.lease), reply.Workflows
+		c.heldUntil = sentAt.Add(c.lease)
 		c.mutex.Unlock()
 		for _, token := range reply.Cancelled {
 			if cancel, ok := c.cancels.Load(token); ok {
@@ -8533,7 +8485,7 @@ func (s *muster_session) askForTicket(ctx context.Context, r *muster_route) bool
 	defer listener.Close()
 	request := muster_Fields{"type": "call", "service": "muster.direct", "inbox": r.inbox,
 		"body": muster_Fields{"op": "ticket", "service": r.service, "socket": name, "resends": true}}
-	m, err := s.ask(ctx, request, func(member *muster_connection) error { return member.require("direct") })
+	m, err := s.ask(ctx, request, nil)
 	if r.grant, err = muster_As[muster_grant](m.Body, err); err != nil || r.grant.Key == "" {
 		return false
 	}
@@ -9382,9 +9334,9 @@ func (p *muster_peer) reply(ctx context.Context, m muster_message, b *muster_bra
 	body, err := p.participant.serve(ctx, b, m, handler)
 	reply := muster_Fields{"type": "reply", "id": m.ID, "body": body}
 	if to, ok := body.(muster_forward); ok && err == nil {
-		reply["forward"], reply["body"], err = to.service, to.body, p.require("forward")
-		if to.meta != nil && err == nil {
-			reply["meta"], err = to.meta, p.require("meta")
+		reply["forward"], reply["body"] = to.service, to.body
+		if to.meta != nil {
+			reply["meta"] = to.meta
 		}
 	}
 	if err != nil {
@@ -9714,7 +9666,7 @@ func (s *muster_jobSteps) saveCheckpoint(steps map[string]json.RawMessage, added
 	if err != s.job.unstorable {
 		s.run.update(func() { s.run.refusal = err })
 	}
-	if muster_Code(err) != "TOO_LARGE" || !s.hasHandler || !s.job.consumer.hasWorkflows() {
+	if muster_Code(err) != "TOO_LARGE" || !s.hasHandler {
 		return false, err
 	}
 	s.run.update(func() { s.recording = true })
@@ -9766,15 +9718,10 @@ func (s *muster_jobSteps) send(request muster_Fields) (json.RawMessage, error) {
 		if refusal == nil {
 			return data, err
 		}
-		if !refusal.Retryable || muster_hasOldVoter(refusal) || !muster_sleep(s.run.live, muster_writeRetryPause) {
+		if !refusal.Retryable || !muster_sleep(s.run.live, muster_writeRetryPause) {
 			return nil, refusal
 		}
 	}
-}
-
-func muster_hasOldVoter(err error) bool {
-	details, _ := muster_findError(err).Details.(map[string]any)
-	return muster_Code(err) == "NOT_READY" && details["missing"] != nil
 }
 
 func (tx *muster_Tx) Context(ctx context.Context) context.Context {
@@ -9789,8 +9736,8 @@ func (tx *muster_Tx) Join(ctx context.Context) error {
 	tx.joining.Lock()
 	defer tx.joining.Unlock()
 	return tx.calls.track("join", func() error {
-		if err := node.require(muster_joiningCapability); err != nil || tx.branch != nil {
-			return err
+		if tx.branch != nil {
+			return nil
 		}
 		joined, err := muster_As[muster_message](tx.client.Call(ctx, "muster.join-tx", tx.Token))
 		if err == nil {
@@ -9855,10 +9802,7 @@ func (c *muster_Client) DoneIn(ctx context.Context, job *muster_Job, ended func(
 }
 
 func (c *muster_Client) stage(ctx context.Context, token, kind string, effect muster_Fields) error {
-	err := c.session().require(ctx, muster_joiningCapability)
-	if err == nil {
-		_, err = c.Call(ctx, "muster.tx", muster_Fields{"op": "stage", "tx": token, "effects": muster_Fields{kind: []muster_Fields{effect}}})
-	}
+	_, err := c.Call(ctx, "muster.tx", muster_Fields{"op": "stage", "tx": token, "effects": muster_Fields{kind: []muster_Fields{effect}}})
 	return err
 }
 
@@ -9869,14 +9813,6 @@ func (c *muster_Client) EventDone(ctx context.Context, event muster_TopicEvent, 
 	}
 	_, err := c.Call(ctx, "muster.events-done", outcome)
 	return err
-}
-
-func (s *muster_session) require(ctx context.Context, capability string) error {
-	member, err := s.shared(ctx)
-	if err != nil {
-		return err
-	}
-	return member.require(capability)
 }
 
 type muster_Condition muster_Fields
@@ -9935,7 +9871,7 @@ const (
 	muster_branchService   = "muster.branch"
 	muster_branchDatabases = 8 // their number is one digit of a gid
 
-	// joiningCapability covers own branches, staged jobs, and streams and events in transactions.
+	// joiningCapability is listed by a worker that serves streams in transactions.
 	muster_joiningCapability = "transactions-0.5"
 )
 
@@ -10321,7 +10257,6 @@ type muster_peer struct {
 	onStart     func(*muster_Worker) error
 	readsMeta   bool
 	finishTime  time.Duration // see FinishCalls
-	greeting    muster_greeting
 	slots       muster_slots
 	tickets     *muster_tickets     // nil unless this is a worker
 	participant *muster_participant // nil unless the handlers take part in transactions
@@ -10343,22 +10278,6 @@ func muster_newPeer(handlers map[string]muster_Handler, write func(context.Conte
 		retired: make(chan struct{}), drained: make(chan struct{}), closed: make(chan struct{}),
 		pending: map[uint64]chan muster_message{}, serving: map[uint64]context.CancelFunc{},
 		opened: map[uint64]*muster_streamEnd{}, served: map[uint64]*muster_streamEnd{}}
-}
-
-type muster_greeting struct {
-	Node         struct{ Name string }
-	Capabilities []string
-	Concurrency  int
-}
-
-func (p *muster_peer) require(capability string) error {
-	for _, each := range p.greeting.Capabilities {
-		if each == capability {
-			return nil
-		}
-	}
-	return &muster_Error{Code: "NOT_SUPPORTED", Started: new(bool), Details: map[string]any{"capability": capability},
-		Message: "Member " + p.greeting.Node.Name + " does not support " + capability + ": upgrade it"}
 }
 
 func (p *muster_peer) send(ctx context.Context, fields muster_Fields) error {
@@ -10409,16 +10328,6 @@ func (p *muster_peer) unregister(id uint64) {
 func (p *muster_peer) sendRequest(ctx context.Context, id uint64, request muster_Fields, longest time.Duration) error {
 	if ctx.Err() != nil {
 		return muster_contextError(ctx)
-	}
-	if request["tx"] != nil { // An older member would run the call outside the transaction.
-		if err := p.require("transactions"); err != nil {
-			return err
-		}
-	}
-	if request.meta()["required"] == true { // An older member would drop it.
-		if err := p.require("meta"); err != nil {
-			return err
-		}
 	}
 	p.update(func() {
 		if p.silentSince.IsZero() {
@@ -11511,12 +11420,6 @@ func muster_OpenStream(ctx context.Context, service string, body any, options ..
 }
 
 func (p *muster_peer) openStream(ctx context.Context, request muster_Fields) (*muster_Stream, error) {
-	if err := p.require("streams"); err != nil {
-		return nil, err
-	}
-	if err := p.require(muster_joiningCapability); err != nil && request["tx"] != nil {
-		return nil, err
-	}
 	id, answer := p.register()
 	ctx, cancel := context.WithCancel(ctx)
 	s := &muster_Stream{muster_streamEnd: muster_newStreamEnd(p, id, true), cancel: cancel, done: make(chan struct{})}
@@ -11718,11 +11621,6 @@ func (s *muster_Subscription) read() error {
 }
 
 func (s *muster_Subscription) open() error {
-	if s.request["transactional"] == true {
-		if err := s.session.require(s.ctx, muster_joiningCapability); err != nil {
-			return err
-		}
-	}
 	call := muster_Fields{"type": "call", "service": "muster.subscribe", "body": s.request, "idleMs": 0}
 	stream, err := s.session.stream(s.ctx, call)
 	if err != nil {
@@ -11872,6 +11770,38 @@ func (tx *muster_Tx) aborted(code, message string) error {
 		Details: map[string]any{"transaction": tx.ID, "reason": code}}
 }
 
+const muster_clusterVersion = 9
+
+type muster_greeting struct {
+	Node         struct{ Name string }
+	Version      int
+	Capabilities []string
+	Concurrency  int
+}
+
+func (g muster_greeting) version() int {
+	for _, each := range g.Capabilities {
+		if g.Version == 0 && each == "apps-0.8" { // Release 0.8.0 sends no version.
+			return 8
+		}
+	}
+	return g.Version
+}
+
+func (g muster_greeting) checkVersion() error {
+	const oldest = muster_clusterVersion - 1
+	if g.version() >= oldest {
+		return nil
+	}
+	name := g.Node.Name
+	if name == "" {
+		name = "The node"
+	}
+	return &muster_Error{Code: "PROTOCOL_MISMATCH", Started: new(bool), Message: fmt.Sprintf(
+		"%s runs a Muster before 0.%d.0, which this library cannot use: "+
+			"upgrade the cluster to 0.%[2]d.0 first, or use the library of its version", name, oldest)}
+}
+
 type muster_gate chan struct{}
 
 func muster_newGate() muster_gate { return make(muster_gate, 1) }
@@ -12013,8 +11943,12 @@ func muster_readLines(input *bufio.Reader, node *muster_peer, onHello func(servi
 			node.receive(m)
 			continue
 		}
-		_ = json.Unmarshal(m.raw, &node.greeting)
-		node.slots.limit = node.greeting.Concurrency
+		var hello muster_greeting
+		_ = json.Unmarshal(m.raw, &hello)
+		if err := hello.checkVersion(); err != nil {
+			return err
+		}
+		node.slots.limit = hello.Concurrency
 		if node.onStart == nil {
 			onHello(m.Services)
 		} else {
@@ -12081,9 +12015,6 @@ func (w *muster_Worker) Withdraw(ctx context.Context, service string) error {
 }
 
 func (w *muster_Worker) ask(ctx context.Context, request, service string) error {
-	err := w.node.require("advertise")
-	if err == nil {
-		_, err = w.node.ask(ctx, muster_Fields{"type": request, "services": []string{service}})
-	}
+	_, err := w.node.ask(ctx, muster_Fields{"type": request, "services": []string{service}})
 	return err
 }

@@ -78,12 +78,6 @@ func (c *Client) Stream(
 	return c.session().stream(ctx, c.callRequest(service, body).with(options...))
 }
 
-// Supports reports whether the member in use has a protocol extension. It connects if necessary.
-func (c *Client) Supports(ctx context.Context, capability string) (bool, error) {
-	member, err := c.session().shared(ctx)
-	return err == nil && member.require(capability) == nil, err
-}
-
 func (c *Client) callRequest(service string, body any) Fields {
 	request := Fields{"type": "call", "service": service, "body": body}
 	if inbox := c.inbox.Load(); inbox != nil {

@@ -44,7 +44,7 @@ func openConnection(
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	c := &connection{frames: make(chan outgoingFrame)}
-	hello := Fields{"type": "hello", "protocol": 1, "role": "client",
+	hello := Fields{"type": "hello", "protocol": 1, "role": "client", "version": clusterVersion,
 		"capabilities": withMeta(transactionalCapabilities, options)}
 	if to.cluster != "" {
 		hello["cluster"] = to.cluster
@@ -82,8 +82,12 @@ func (c *connection) greet(hello Fields) error {
 		return err
 	}
 	c.cluster = welcome.Cluster
-	_ = json.Unmarshal(welcome.raw, &c.greeting)
-	return welcome.failure()
+	if err := welcome.failure(); err != nil {
+		return err
+	}
+	var node greeting
+	_ = json.Unmarshal(welcome.raw, &node)
+	return node.checkVersion()
 }
 
 // retire sends later requests to another member, which a worker does not have.

@@ -119,7 +119,8 @@ func (c *connector) dial(ctx context.Context, handlers map[string]Handler, optio
 	if c.invalid != nil {
 		return nil, c.invalid
 	}
-	var failures, refusals []string
+	var failures []string
+	var refusals []*Error
 	candidates := c.book.candidates(c.addresses)
 	for _, candidate := range candidates {
 		if ctx.Err() != nil {
@@ -132,15 +133,20 @@ func (c *connector) dial(ctx context.Context, handlers map[string]Handler, optio
 		}
 		failures = append(failures, fmt.Sprintf("%s (%v)", candidate.address, err))
 		if refusal := findError(err); refusal.Code != "" && !refusal.Retryable {
-			refusals = append(refusals, refusal.Code)
+			refusals = append(refusals, refusal)
 		}
 	}
 	if failures == nil {
 		return nil, contextError(ctx)
 	}
+	for _, refusal := range refusals {
+		if refusal.Code == "PROTOCOL_MISMATCH" { // Waiting for the other members would not help.
+			return nil, &Error{Code: refusal.Code, Message: refusal.Message, Started: new(bool)}
+		}
+	}
 	failure := unreachable(ctx, strings.Join(failures, ", "))
 	if failure.Retryable && len(refusals) == len(candidates) {
-		failure.Code, failure.Retryable = refusals[0], false
+		failure.Code, failure.Retryable = refusals[0].Code, false
 	}
 	return nil, failure
 }

@@ -50,7 +50,6 @@ type consumer struct {
 	mutex     sync.Mutex // guards the fields below
 	heldUntil time.Time
 	reason    error
-	workflows bool // whether the engine last said that it has them
 }
 
 // Work runs handler for each job until ctx ends or the client is closed, and then returns nil. Jobs
@@ -94,9 +93,6 @@ func (q Queue) Take(ctx context.Context, wait bool) (job *Job, release func(), e
 
 // TakeID is Take for the job with that id. It returns nil unless that job could run now.
 func (q Queue) TakeID(ctx context.Context, id string) (job *Job, release func(), err error) {
-	if err := q.client.session().require(ctx, joiningCapability); err != nil {
-		return nil, nil, err
-	}
 	return q.takeWith(ctx, false, Fields{"job": id})
 }
 
@@ -196,7 +192,7 @@ func (w *jobWorker) send(ctx context.Context, body Fields) (json.RawMessage, err
 		attempts, cancel := context.WithTimeout(ctx, stateTimeout)
 		reply, err := w.session.request(attempts, r)
 		cancel()
-		if !findError(err).Retryable || ctx.Err() != nil || body["op"] == "spawn" && hasOldVoter(err) {
+		if !findError(err).Retryable || ctx.Err() != nil {
 			return reply, err
 		}
 		w.OnError(err)
@@ -205,9 +201,8 @@ func (w *jobWorker) send(ctx context.Context, body Fields) (json.RawMessage, err
 
 func (w *jobWorker) openConsumer(ctx context.Context) (*consumer, error) {
 	type opened struct {
-		Consumer  string
-		LeaseMs   int64
-		Workflows bool
+		Consumer string
+		LeaseMs  int64
 	}
 	sentAt := time.Now()
 	reply, err := As[opened](w.send(ctx, Fields{"op": "open"}))
@@ -215,7 +210,7 @@ func (w *jobWorker) openConsumer(ctx context.Context) (*consumer, error) {
 		return nil, err
 	}
 	lease := time.Duration(reply.LeaseMs)*time.Millisecond - leaseMargin
-	c := &consumer{jobWorker: w, id: reply.Consumer, lease: lease, heldUntil: sentAt.Add(lease), workflows: reply.Workflows}
+	c := &consumer{jobWorker: w, id: reply.Consumer, lease: lease, heldUntil: sentAt.Add(lease)}
 	c.open, c.end = context.WithCancel(context.Background())
 	c.held, c.drop = context.WithCancel(valuesOnly{context.Background(), ctx})
 	w.session.consumers.Store(c, nil)
@@ -241,7 +236,8 @@ func (c *consumer) takeJobs(ctx context.Context) error {
 		for ; len(c.slots) < cap(c.slots); reserved++ {
 			c.slots <- struct{}{}
 		}
-		reply, err := As[taken](c.take(taking, Fields{"op": "take", "consumer": c.id, "cursor": cursor, "max": reserved}))
+		take := Fields{"op": "take", "consumer": c.id, "cursor": cursor, "max": reserved, "workflows": true}
+		reply, err := As[taken](c.send(taking, take))
 		if err != nil && taking.Err() == nil {
 			c.abort(err)
 		}
@@ -259,26 +255,6 @@ func (c *consumer) takeJobs(ctx context.Context) error {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	return c.reason
-}
-
-// take asks for jobs with records too, unless an older member refuses that.
-func (c *consumer) take(ctx context.Context, request Fields) (json.RawMessage, error) {
-	if c.hasWorkflows() {
-		reply, err := c.send(ctx, request.with(Fields{"workflows": true}))
-		if code := Code(err); code != "BAD_REQUEST" && code != "NOT_SUPPORTED" {
-			return reply, err
-		}
-		c.mutex.Lock()
-		c.workflows = false // A heartbeat may bring better news.
-		c.mutex.Unlock()
-	}
-	return c.send(ctx, request)
-}
-
-func (c *consumer) hasWorkflows() bool {
-	c.mutex.Lock()
-	defer c.mutex.Unlock()
-	return c.workflows
 }
 
 func (c *consumer) start(job delivery, timeout time.Duration) {
@@ -303,14 +279,13 @@ func (c *consumer) sendHeartbeats() {
 		sentAt := time.Now()
 		reply, err := As[struct {
 			Cancelled []string
-			Workflows bool
 		}](c.send(c.open, Fields{"op": "heartbeat", "consumer": c.id}))
 		if err != nil {
 			c.abort(err)
 			return
 		}
 		c.mutex.Lock()
-		c.heldUntil, c.workflows = sentAt.Add(c.lease), reply.Workflows
+		c.heldUntil = sentAt.Add(c.lease)
 		c.mutex.Unlock()
 		for _, token := range reply.Cancelled {
 			if cancel, ok := c.cancels.Load(token); ok {

@@ -162,7 +162,7 @@ func (s *session) askForTicket(ctx context.Context, r *route) bool {
 	defer listener.Close()
 	request := Fields{"type": "call", "service": "muster.direct", "inbox": r.inbox,
 		"body": Fields{"op": "ticket", "service": r.service, "socket": name, "resends": true}}
-	m, err := s.ask(ctx, request, func(member *connection) error { return member.require("direct") })
+	m, err := s.ask(ctx, request, nil)
 	if r.grant, err = As[grant](m.Body, err); err != nil || r.grant.Key == "" {
 		return false
 	}

@@ -188,9 +188,9 @@ func (p *peer) reply(ctx context.Context, m message, b *branch, handler Handler)
 	body, err := p.participant.serve(ctx, b, m, handler)
 	reply := Fields{"type": "reply", "id": m.ID, "body": body}
 	if to, ok := body.(forward); ok && err == nil {
-		reply["forward"], reply["body"], err = to.service, to.body, p.require("forward")
-		if to.meta != nil && err == nil {
-			reply["meta"], err = to.meta, p.require("meta")
+		reply["forward"], reply["body"] = to.service, to.body
+		if to.meta != nil {
+			reply["meta"] = to.meta
 		}
 	}
 	if err != nil {

@@ -9,7 +9,6 @@ func InProcess(handlers map[string]Handler, send func(message []byte)) (client *
 		send(data)
 		return nil
 	})
-	node.greeting.Capabilities = withMeta(capabilities, []ServeOption{ReadsMeta()})
 	return &Client{worker: node}, func(data []byte) error {
 		m, err := decode(data)
 		if err == nil {

@@ -25,9 +25,9 @@ const (
 // jobSteps has the steps and waits of one run. It follows "What a library does" in
 // docs/reference/queue-protocol.md.
 //
-// Steps go to the checkpoint, as in version 0.2.0, until the job needs records. Once the handler
-// has used a wait or Attempts, a step returns its value, the application's error or CANCELLED, or its
-// goroutine exits. History alone must not do that: a handler written for 0.2.0 expects an error.
+// Steps go to the checkpoint until the job needs records. Once the handler has used a wait or
+// Attempts, a step returns its value, the application's error or CANCELLED, or its goroutine exits.
+// History alone must not do that: a handler with only plain steps expects an error.
 type jobSteps struct {
 	job        *Job
 	run        *jobRun
@@ -586,7 +586,7 @@ func (s *jobSteps) saveCheckpoint(steps map[string]json.RawMessage, added ...str
 	if err != s.job.unstorable {
 		s.run.update(func() { s.run.refusal = err })
 	}
-	if Code(err) != "TOO_LARGE" || !s.hasHandler || !s.job.consumer.hasWorkflows() {
+	if Code(err) != "TOO_LARGE" || !s.hasHandler {
 		return false, err
 	}
 	s.run.update(func() { s.recording = true })
@@ -663,7 +663,7 @@ func (s *jobSteps) send(request Fields) (json.RawMessage, error) {
 		if refusal == nil {
 			return data, err
 		}
-		if !refusal.Retryable || hasOldVoter(refusal) || !sleep(s.run.live, writeRetryPause) {
+		if !refusal.Retryable || !sleep(s.run.live, writeRetryPause) {
 			return nil, refusal
 		}
 	}
@@ -685,15 +685,8 @@ func (s *jobSteps) endingAfter(what string, err error) runEnding {
 		return runEnding{action: "release"}
 	case code == "TOO_LARGE" || code == "":
 		err = &Error{Code: "REJECT", Message: fmt.Sprintf("The %s cannot be stored: %v", what, err)}
-	case code == "BAD_REQUEST" && !s.job.consumer.hasWorkflows():
-		err = &Error{Code: "NOT_READY", Message: fmt.Sprintf("Workflows need Muster 0.3.0 on every member: %v", err)}
 	}
 	return runEnding{failure: err}
-}
-
-func hasOldVoter(err error) bool {
-	details, _ := findError(err).Details.(map[string]any)
-	return Code(err) == "NOT_READY" && details["missing"] != nil
 }
 
 func backoffMs(first time.Duration, attempt int) int64 {

@@ -17,8 +17,8 @@ func (tx *Tx) Join(ctx context.Context) error {
 	tx.joining.Lock()
 	defer tx.joining.Unlock()
 	return tx.calls.track("join", func() error {
-		if err := node.require(joiningCapability); err != nil || tx.branch != nil {
-			return err
+		if tx.branch != nil {
+			return nil
 		}
 		joined, err := As[message](tx.client.Call(ctx, "muster.join-tx", tx.Token))
 		if err == nil {
@@ -89,10 +89,7 @@ func (c *Client) DoneIn(ctx context.Context, job *Job, ended func(isCommitted bo
 }
 
 func (c *Client) stage(ctx context.Context, token, kind string, effect Fields) error {
-	err := c.session().require(ctx, joiningCapability)
-	if err == nil {
-		_, err = c.Call(ctx, "muster.tx", Fields{"op": "stage", "tx": token, "effects": Fields{kind: []Fields{effect}}})
-	}
+	_, err := c.Call(ctx, "muster.tx", Fields{"op": "stage", "tx": token, "effects": Fields{kind: []Fields{effect}}})
 	return err
 }
 
@@ -104,12 +101,4 @@ func (c *Client) EventDone(ctx context.Context, event TopicEvent, failure error)
 	}
 	_, err := c.Call(ctx, "muster.events-done", outcome)
 	return err
-}
-
-func (s *session) require(ctx context.Context, capability string) error {
-	member, err := s.shared(ctx)
-	if err != nil {
-		return err
-	}
-	return member.require(capability)
 }

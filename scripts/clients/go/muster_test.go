@@ -13,13 +13,6 @@ import (
 	"time"
 )
 
-func TestAnOlderMemberGetsNoCallOfATransaction(t *testing.T) {
-	older := newPeer(nil, func(context.Context, []byte) error { return errNotSent })
-	if _, err := older.ask(context.Background(), Fields{"tx": "token"}); Code(err) != "NOT_SUPPORTED" {
-		t.Fatal(err)
-	}
-}
-
 func TestAddresses(t *testing.T) {
 	for text, want := range map[string]string{
 		"a.b": "a.b:8001", "a:1": "a:1", "::1": "[::1]:8001", "[::1]:2": "[::1]:2",

@@ -16,7 +16,8 @@ func (c *Client) Serve(
 	for hasOffered := false; ctx.Err() == nil; {
 		member, err := c.offer(ctx, handlers, concurrency, options)
 		if err != nil {
-			if !hasOffered && ctx.Err() == nil {
+			isFinal := !hasOffered || Code(err) == "PROTOCOL_MISMATCH"
+			if isFinal && ctx.Err() == nil {
 				return err
 			}
 			sleep(ctx, reofferPause)

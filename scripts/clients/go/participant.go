@@ -15,7 +15,7 @@ const (
 	branchService   = "muster.branch"
 	branchDatabases = 8 // their number is one digit of a gid
 
-	// joiningCapability covers own branches, staged jobs, and streams and events in transactions.
+	// joiningCapability is listed by a worker that serves streams in transactions.
 	joiningCapability = "transactions-0.5"
 )
 

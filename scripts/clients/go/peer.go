@@ -28,7 +28,6 @@ type peer struct {
 	onStart     func(*Worker) error
 	readsMeta   bool
 	finishTime  time.Duration // see FinishCalls
-	greeting    greeting
 	slots       slots
 	tickets     *tickets      // nil unless this is a worker
 	participant *participant  // nil unless the handlers take part in transactions
@@ -50,24 +49,6 @@ func newPeer(handlers map[string]Handler, write func(context.Context, []byte) er
 		retired: make(chan struct{}), drained: make(chan struct{}), closed: make(chan struct{}),
 		pending: map[uint64]chan message{}, serving: map[uint64]context.CancelFunc{},
 		opened: map[uint64]*streamEnd{}, served: map[uint64]*streamEnd{}}
-}
-
-// A greeting is a node's welcome, or its hello to a worker.
-type greeting struct {
-	Node         struct{ Name string }
-	Capabilities []string
-	Concurrency  int
-}
-
-// require returns NOT_SUPPORTED if the node lacks a protocol extension.
-func (p *peer) require(capability string) error {
-	for _, each := range p.greeting.Capabilities {
-		if each == capability {
-			return nil
-		}
-	}
-	return &Error{Code: "NOT_SUPPORTED", Started: new(bool), Details: map[string]any{"capability": capability},
-		Message: "Member " + p.greeting.Node.Name + " does not support " + capability + ": upgrade it"}
 }
 
 func (p *peer) send(ctx context.Context, fields Fields) error {
@@ -121,16 +102,6 @@ func (p *peer) unregister(id uint64) {
 func (p *peer) sendRequest(ctx context.Context, id uint64, request Fields, longest time.Duration) error {
 	if ctx.Err() != nil {
 		return contextError(ctx)
-	}
-	if request["tx"] != nil { // An older member would run the call outside the transaction.
-		if err := p.require("transactions"); err != nil {
-			return err
-		}
-	}
-	if request.meta()["required"] == true { // An older member would drop it.
-		if err := p.require("meta"); err != nil {
-			return err
-		}
 	}
 	p.update(func() {
 		if p.silentSince.IsZero() {

@@ -41,22 +41,22 @@ func (c *Client) Queues(ctx context.Context) ([]QueueInfo, error) {
 	return queues, nil
 }
 
-// readListing asks for all at once, as older members expect, or if that is too large, in pages.
+// readListing asks for one page after another.
 func readListing[T any](ctx context.Context, c *Client, op string) ([]T, error) {
 	all := []T{}
-	for fields := Fields(nil); ; {
+	for after := ""; ; {
 		page, err := As[struct {
 			Queues, Schedules []T
 			Next              string
-		}](c.askQueues(ctx, op, fields))
-		if err != nil && (fields != nil || Code(err) != "TOO_LARGE") {
+		}](c.askQueues(ctx, op, Fields{"after": after}))
+		if err != nil {
 			return nil, err
 		}
 		all = append(append(all, page.Queues...), page.Schedules...)
-		if err == nil && page.Next == "" {
+		if page.Next == "" {
 			return all, nil
 		}
-		fields = Fields{"after": page.Next}
+		after = page.Next
 	}
 }
 

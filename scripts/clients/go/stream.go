@@ -27,12 +27,6 @@ func OpenStream(ctx context.Context, service string, body any, options ...Fields
 }
 
 func (p *peer) openStream(ctx context.Context, request Fields) (*Stream, error) {
-	if err := p.require("streams"); err != nil {
-		return nil, err
-	}
-	if err := p.require(joiningCapability); err != nil && request["tx"] != nil {
-		return nil, err
-	}
 	id, answer := p.register()
 	ctx, cancel := context.WithCancel(ctx)
 	s := &Stream{streamEnd: newStreamEnd(p, id, true), cancel: cancel, done: make(chan struct{})}

@@ -115,11 +115,6 @@ func (s *Subscription) read() error {
 }
 
 func (s *Subscription) open() error {
-	if s.request["transactional"] == true {
-		if err := s.session.require(s.ctx, joiningCapability); err != nil {
-			return err
-		}
-	}
 	call := Fields{"type": "call", "service": "muster.subscribe", "body": s.request, "idleMs": 0}
 	stream, err := s.session.stream(s.ctx, call)
 	if err != nil {

@@ -93,8 +93,12 @@ func readLines(input *bufio.Reader, node *peer, onHello func(services []string))
 			node.receive(m)
 			continue
 		}
-		_ = json.Unmarshal(m.raw, &node.greeting)
-		node.slots.limit = node.greeting.Concurrency
+		var hello greeting
+		_ = json.Unmarshal(m.raw, &hello)
+		if err := hello.checkVersion(); err != nil {
+			return err
+		}
+		node.slots.limit = hello.Concurrency
 		if node.onStart == nil {
 			onHello(m.Services)
 		} else {
@@ -169,17 +173,11 @@ func (w *Worker) Withdraw(ctx context.Context, service string) error {
 
 // Drain asks the node to end this worker once its calls are answered, and to start another.
 func (w *Worker) Drain() error {
-	if err := w.node.require("advertise"); err != nil {
-		return err
-	}
 	w.node.tickets.each(w.node.tickets.revoke)
 	return w.node.send(context.Background(), Fields{"type": "drain"})
 }
 
 func (w *Worker) ask(ctx context.Context, request, service string) error {
-	err := w.node.require("advertise")
-	if err == nil {
-		_, err = w.node.ask(ctx, Fields{"type": request, "services": []string{service}})
-	}
+	_, err := w.node.ask(ctx, Fields{"type": request, "services": []string{service}})
 	return err
 }

@@ -1,4 +1,4 @@
-"""What is particular to Python. python_library_slow_test.ts supplies a cluster in MUSTER_CLUSTERIP."""
+"""What is particular to Python. python_library_slow_test.ts sets MUSTER_CLUSTERIP."""
 
 import asyncio
 import io
@@ -29,12 +29,6 @@ class Blocking(unittest.TestCase):
 
     def fails(self, code):
         return self.assertRaisesRegex(muster.ClusterError, f"^{code}:")
-
-    def test_an_older_member_gets_no_call_of_a_transaction(self):
-        self.client.members()
-        self.client._session().connector._peer.greeting.pop("capabilities")
-        with self.fails("NOT_SUPPORTED"):
-            self.client.call("debit", tx="token")
 
     def test_short_timeouts_retire_a_connection_only_once_they_add_up(self):
         self.client.members()

@@ -8,6 +8,7 @@ import type { TxDetails } from "../../../lib/messaging/transactions/protocol/mod
 import { testWith } from "../../clients/conformance.ts";
 import { lossyProxy } from "../../clients/lossy_proxy.ts";
 import { HAS_PGBOUNCER, startPgBouncer } from "../../base/io/databases/pgbouncer.ts";
+import { CLUSTER_VERSION } from "../../support/clients/language.ts";
 import { DatabaseServer } from "../../support/database_server.ts";
 import { failureOf, LocalCluster } from "../../support/local_cluster.ts";
 import { until } from "../../support/polling.ts";
@@ -63,6 +64,7 @@ async function checkOverlappingCommit([program, ...args]: string[], cwd: string,
     await exchange({
       type: "hello",
       protocol: 1,
+      version: CLUSTER_VERSION,
       concurrency: 2,
       services: ["s"],
       capabilities: ["calls", "transactions"],

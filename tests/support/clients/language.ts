@@ -1,3 +1,5 @@
+import { VERSION } from "../../../lib/base/core/mod.ts";
+
 /** What the workers of some languages cannot do. */
 export type Ability =
   /** To serve several calls at once, and to hear that one is given up. */
@@ -11,7 +13,9 @@ export type Ability =
   /** To have U+0000 in a string. */
   | "NUL"
   /** To have whole numbers past those that a float keeps. */
-  | "long numbers";
+  | "long numbers"
+  /** To refuse a node that is more than one release behind. */
+  | "version check";
 
 /** A language that `scripts/clients` has a file for. */
 export interface Language {
@@ -33,6 +37,9 @@ export interface Language {
   /** Whether its workers take direct calls. */
   readonly hasDirectPath?: boolean;
 }
+
+/** The version in the handshake: 0.9.x is 9. */
+export const CLUSTER_VERSION: number = Number(VERSION.split(".")[1]);
 
 /** The files that a person copies. */
 export const CLIENTS: string = new URL("../../../scripts/clients/", import.meta.url).pathname;

@@ -22,7 +22,7 @@ import { shell } from "./shell.ts";
 /** The clerks' languages. */
 export const LANGUAGES = ["c", "go"] as const;
 /** The arguments of `buildserver` for the clerk in C. */
-export const CLERK_SOURCES = '-r clerk_switch -f "$PROGRAMS/clerk.c" -l -ldb';
+const CLERK_SOURCES = '-r clerk_switch -f "$PROGRAMS/clerk.c" -l -ldb';
 /** What a clerk needs in PostgreSQL. */
 export const LEDGER_SCHEMA = "create table ledger (entry text)";
 

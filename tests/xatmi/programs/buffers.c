@@ -258,8 +258,8 @@ static void text_form(void) {
     tpfree((char *)fields);
 }
 
-/* This program includes no header that 0.3.0 lacked. fields.c checks the vendors' behavior. */
-static void released_behavior(void) {
+/* This program does not count as ported. fields.c checks the vendors' behavior. */
+static void default_behavior(void) {
     FBFR32 *fields = new_fields(0);
     CHECK(read_text(fields, "GRADE\t\\fb\nAMOUNT\t12.5\nAMOUNT\t1.2e-7\n") == 0);
     FIELD_FAILS(read_text(fields, "# the end\n"), FEUNIX);
@@ -633,7 +633,7 @@ int main(int argc, char **argv) {
     numbers_as_text();
     other_names();
     text_form();
-    released_behavior();
+    default_behavior();
     released_layout();
     released_stamps();
     against_model(false);

@@ -7,13 +7,7 @@
 #include <stdbool.h>
 #include <unistd.h>
 #include <userlog.h>
-
-#ifndef TPEVTRAN /* in release 0.4.0 */
-#define TPEVTRAN 0x4
-#define tpext_addb4pollcb(callback) ((void)(callback), -1)
-#else
 #include <xatmi_extensions.h>
-#endif
 
 enum { TEXT_BYTES = 2048 };
 

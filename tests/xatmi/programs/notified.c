@@ -287,30 +287,13 @@ static void failover(void) {
     }
 }
 
-/* Moves to a 0.3.0 member, which gives its inbox another topic and has no lossy subscriptions. */
-static void older(void) {
-    CHECK(tpsetunsol(on_message) == NULL);
-    own_id();
-    call("end-member", NULL);
-    /* A long topic's CLIENTID starts with "#". */
-    for (CLIENTID id = {{0}}; *(char *)&id != '#'; poll(NULL, 0, 20)) {
-        if (call("WHO", NULL) == 0) CHECK(tpconvert(reply, (char *)&id, TPCONVCLTID) == 0);
-    }
-    CHECK(call("TELL_ACK", "told") == 0 && tpurcode == 0 && has_heard("told "));
-    while (!*heard) {
-        CHECK(broadcast(NULL, NULL, NULL, "all", 0) == 0 && tpchkunsol() >= 0);
-        poll(NULL, 0, 20);
-    }
-}
-
 int main(int argc, char **argv) {
     static const struct {
         const char *name;
         void (*run)(void);
     } cases[] = {{"priorities", priorities}, {"identifiers", identifiers}, {"messages", messages},
                  {"events", events},         {"listener", listener},       {"ignoring", ignoring},
-                 {"forbidden", forbidden},   {"broadcaster", broadcaster}, {"failover", failover},
-                 {"older", older}};
+                 {"forbidden", forbidden},   {"broadcaster", broadcaster}, {"failover", failover}};
     alarm(60); /* A message that never comes must not hang the test. */
     arguments = argv;
     main_thread = pthread_self();

@@ -108,8 +108,8 @@ static uint64_t digest_of(char *buffer, long length) {
 
 #ifdef SERVER
 
-/* Internal, and missing in older libraries. */
-extern const void *muster_frame_of(const muster_call *call) __attribute__((weak));
+/* Internal. */
+extern const void *muster_frame_of(const muster_call *call);
 
 static char mirror_name[32];
 static _Atomic long frames;
@@ -134,7 +134,7 @@ static void mix_message(uint64_t *digest, const char *name) {
 static void serve(TPSVCINFO *request) {
     seed = digest_of(request->data, request->len) + (uint64_t)request->flags + (uint64_t)tpgprio();
     if (below(4) == 0) {
-        if (muster_frame_of && muster_frame_of(xatmi_current_call())) frames++;
+        if (muster_frame_of(xatmi_current_call())) frames++;
         mix_message(&seed, "body");
         mix_message(&seed, "meta");
     }
@@ -146,7 +146,9 @@ static void serve(TPSVCINFO *request) {
 }
 
 int tpsvrinit(int count, char **arguments) {
-    if (muster_frame_of && tpadvertise("new-frames", count_frames) < 0) return -1;
+    char frames_name[32];
+    snprintf(frames_name, sizeof frames_name, "%s-frames", arguments[count - 1]);
+    if (tpadvertise(frames_name, count_frames) < 0) return -1;
     snprintf(mirror_name, sizeof mirror_name, "%s-mirror", arguments[count - 1]);
     return tpadvertise(mirror_name, mirror) < 0 ? -1 : tpadvertise(arguments[count - 1], serve);
 }

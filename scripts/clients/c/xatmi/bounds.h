@@ -28,9 +28,6 @@ enum {
     CONVERSATIONS = 64,
     /* Contexts with an id in one process. Each takes up to 100 kB. */
     CONTEXTS = 4096,
-    /* A thread's unfinished TPNOREPLY calls on a node without handoffs: half of the 64 calls that
-     * a worker may have. */
-    UNAWAITED_CALLS = 32,
     /* Milliseconds that tpgetrply waits before it lets other threads use a shared context. */
     TURN_MS = 5,
     /* Services that a thread remembers to exist. Others cost tpacall a round trip. */

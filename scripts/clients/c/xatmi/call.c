@@ -180,11 +180,6 @@ static uint64_t *known_slot(xatmi_context *context, uint64_t hash) {
     return &context->known_services[(hash >> 32) % KNOWN_SERVICES];
 }
 
-static bool has_handoffs(xatmi_context *context) {
-    if (!muster_supports(context->client, "meta")) xatmi_round_trip(context); /* It reconnects. */
-    return muster_supports(context->client, "handoff");
-}
-
 /* tpacall must fail if there is no such service. The first call of a name therefore waits for two
  * round trips to the member, since a refusal can trail the first of them. Returns whether the call
  * has been answered. */
@@ -206,12 +201,10 @@ static int hand_off(xatmi_context *context, const char *service, const cJSON *bo
     return was_full ? fail_as_full(flags) : status;
 }
 
-/* Starts a call without waiting for the node. Returns its descriptor, or 0 for TPNOREPLY. */
+/* Starts a call without waiting for the node. Returns its descriptor. */
 static int start_call(xatmi_context *context, const char *service, const cJSON *body,
                       muster_options options, long flags) {
     muster_pending **slot = &context->pendings[context->call_count];
-    if (flags & TPNOREPLY) slot = xatmi_unawaited_slot(context, flags, options.timeout_ms);
-    if (!slot) return -1;
     options.timeout_ms = MUSTER_FOREVER; /* The blocking timeout is for tpgetrply. */
     xatmi_descriptor call = {.is_transactional = xatmi_is_transactional(context, flags),
                              .is_spared = flags & TPNOABORT};
@@ -225,11 +218,6 @@ static int start_call(xatmi_context *context, const char *service, const cJSON *
     if (call.error && muster_not_started(call.error)) {
         *known_slot(context, hash) = 0;
         return settle(context, call.is_transactional, xatmi_fail_with(call.error));
-    }
-    if (flags & TPNOREPLY) {
-        cJSON_Delete(call.reply);
-        xatmi_log_unawaited(call.error);
-        return 0;
     }
     call.cd = xatmi_new_cd(context);
     context->calls[context->call_count++] = call;
@@ -266,7 +254,7 @@ int tpacall(const char *service, char *data, long length, long flags) {
         xatmi_put(meta, "detached", cJSON_CreateTrue());
     }
     if (flags & TPNOABORT) xatmi_put(meta->child, "noAbort", cJSON_CreateTrue());
-    bool awaits_node = (flags & TPNOREPLY) && has_handoffs(context);
+    bool awaits_node = flags & TPNOREPLY;
     xatmi_put(meta, "handoff", awaits_node ? cJSON_CreateString("no-reply") : cJSON_CreateTrue());
     muster_options options = xatmi_options(context, flags);
     xatmi_describe_call(&context->messages, meta, &options);

@@ -94,7 +94,6 @@ typedef struct xatmi_context {
     size_t call_count; /* of the next two, oldest first */
     xatmi_descriptor calls[DESCRIPTORS];
     muster_pending *pendings[DESCRIPTORS];
-    muster_pending *unawaited[UNAWAITED_CALLS];
     uint64_t known_services[KNOWN_SERVICES];         /* hashes of names */
     xatmi_conversation conversations[CONVERSATIONS]; /* free while `cd` is 0 */
 
@@ -143,15 +142,8 @@ int xatmi_new_cd(xatmi_context *context);
 void xatmi_round_trip(xatmi_context *context);
 void xatmi_remove_call(xatmi_context *context, size_t index);
 void xatmi_cancel_call(xatmi_context *context, size_t index);
-/* Waits for room for a TPNOREPLY call, or returns NULL. */
-muster_pending **xatmi_unawaited_slot(xatmi_context *context, long flags, int timeout_ms);
-/* Logs and frees the error of such a call, which may be NULL. */
-void xatmi_log_unawaited(muster_error *error);
 /* Discards outstanding replies, or only those in the transaction, and returns their number. */
 int xatmi_cancel_calls(xatmi_context *context, bool only_transactional);
-/* Leaves the thread's calls to the node. One without handoffs would end a client's TPNOREPLY calls
- * with its connection, so the client waits up to the blocking timeout, and cancels the rest. */
-void xatmi_end_unawaited(xatmi_context *context, bool is_server, int timeout_ms);
 void xatmi_end_conversation(xatmi_conversation *conversation);
 /* Likewise disconnects the conversations that the thread started. */
 int xatmi_disconnect_all(xatmi_context *context, bool only_transactional);

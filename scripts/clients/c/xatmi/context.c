@@ -26,7 +26,9 @@ void xatmi_disconnect(xatmi_context *context) {
     xatmi_cancel_calls(context, false);
     xatmi_disconnect_all(context, false);
     if (context->own.tx) context->abort_own(context, "Its context has ended");
-    xatmi_end_unawaited(context, is_server, xatmi_effective_timeout_ms(context));
+    /* The node must have read the calls whose replies were discarded before the connection ends. */
+    if (context->has_discarded && !is_server) xatmi_round_trip(context);
+    context->has_discarded = false;
     xatmi_end_messages(&context->messages);
     context->client = NULL;
     xatmi_hold_client(-1);

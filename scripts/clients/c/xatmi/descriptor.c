@@ -51,53 +51,6 @@ int xatmi_cancel_calls(xatmi_context *context, bool only_transactional) {
     return count;
 }
 
-void xatmi_log_unawaited(muster_error *error) {
-    if (error && strcmp(error->code, "TPESVCFAIL") != 0) {
-        userlog("xatmi: a TPNOREPLY call failed: %s: %s", error->code, error->message);
-    }
-    muster_error_free(error);
-}
-
-/* Frees the slot of a finished TPNOREPLY call, and returns whether there was one. */
-static bool reap(xatmi_context *context, int wait_ms) {
-    int index = muster_wait_any(context->unawaited, UNAWAITED_CALLS, wait_ms);
-    if (index < 0) return false;
-    muster_error *error;
-    cJSON_Delete(muster_finish(context->unawaited[index], &error));
-    context->unawaited[index] = NULL;
-    xatmi_log_unawaited(error);
-    return true;
-}
-
-void xatmi_end_unawaited(xatmi_context *context, bool is_server, int timeout_ms) {
-    if (context->has_discarded && !is_server) xatmi_round_trip(context);
-    context->has_discarded = false;
-    for (size_t i = 0; is_server && i < UNAWAITED_CALLS; i++) {
-        muster_detach(context->unawaited[i]);
-        context->unawaited[i] = NULL;
-    }
-    int64_t deadline = xatmi_now_ms() + timeout_ms, left;
-    while ((left = deadline - xatmi_now_ms()) > 0 && reap(context, (int)left)) {}
-    for (size_t i = 0; i < UNAWAITED_CALLS; i++) {
-        if (!context->unawaited[i]) continue;
-        userlog("xatmi: cancelled a TPNOREPLY call that had not finished");
-        muster_cancel(context->unawaited[i]);
-        context->unawaited[i] = NULL;
-    }
-}
-
-muster_pending **xatmi_unawaited_slot(xatmi_context *context, long flags, int timeout_ms) {
-    while (reap(context, 0)) {}
-    do {
-        for (size_t i = 0; i < UNAWAITED_CALLS; i++) {
-            if (!context->unawaited[i]) return &context->unawaited[i];
-        }
-    } while (!(flags & TPNOBLOCK) && reap(context, timeout_ms));
-    xatmi_fail(flags & TPNOBLOCK ? TPEBLOCK : TPETIME, "%d TPNOREPLY calls are still running",
-               UNAWAITED_CALLS);
-    return NULL;
-}
-
 void xatmi_end_conversation(xatmi_conversation *conversation) {
     if (conversation->stream) muster_cancel(conversation->stream);
     cJSON_Delete(conversation->early);

@@ -99,12 +99,8 @@ static cJSON *request_for(const char *key, const char *value, bool is_lossy) {
 
 muster_error *xatmi_add_source(xatmi_messages *messages, muster_client *client, const char *pattern,
                                xatmi_source source) {
-    /* A client that is busy elsewhere must not hold up those who post. Older members lack that. */
-    cJSON *request = request_for("pattern", pattern, true);
-    muster_error *error = subscribe(messages, client, request, source);
-    if (!error || strcmp(error->code, "BAD_REQUEST") != 0) return error;
-    muster_error_free(error);
-    return subscribe(messages, client, request_for("pattern", pattern, false), source);
+    /* A client that is busy elsewhere must not hold up those who post. */
+    return subscribe(messages, client, request_for("pattern", pattern, true), source);
 }
 
 void xatmi_remove_source(xatmi_messages *messages, size_t index) {
@@ -224,31 +220,14 @@ static bool handle(xatmi_messages *messages, xatmi_source source, const cJSON *e
     return true;
 }
 
-/* Replaces a lossy subscription that has moved to an older member. */
-static muster_error *subscribe_plainly(muster_client *client, muster_subscription **subscription) {
-    muster_error *error;
-    const char *pattern = muster_subscribed(*subscription);
-    muster_subscription *plain = muster_subscribe(client, pattern, NULL, &error);
-    if (!plain) return error;
-    muster_unsubscribe(*subscription);
-    *subscription = plain;
-    userlog("xatmi: unsolicited messages may have been lost");
-    return NULL;
-}
-
 static cJSON *take_event(xatmi_messages *messages, size_t index) {
     xatmi_source *source = &messages->sources[index];
-    muster_subscription **subscription = &messages->subscriptions[index];
+    muster_subscription *subscription = messages->subscriptions[index];
     muster_error *error;
-    cJSON *event = muster_next_event(*subscription, 0, &error);
-    if (source->read == read_any) {
-        /* On another member, the topic may differ. */
-        if (xatmi_get(event, "lost"))
-            snprintf(messages->inbox, XATMI_TOPIC_BYTES, "%s", muster_subscribed(*subscription));
-    } else if (error && strcmp(error->code, "BAD_REQUEST") == 0) {
-        muster_error_free(error);
-        error = subscribe_plainly(messages->client, subscription);
-    }
+    cJSON *event = muster_next_event(subscription, 0, &error);
+    /* On another member, the topic may differ. */
+    if (source->read == read_any && xatmi_get(event, "lost"))
+        snprintf(messages->inbox, XATMI_TOPIC_BYTES, "%s", muster_subscribed(subscription));
     if (error && !source->has_failed)
         userlog("xatmi: cannot receive unsolicited messages: %s", error->message);
     if (error || event) source->has_failed = error != NULL;

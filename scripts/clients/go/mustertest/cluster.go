@@ -63,7 +63,7 @@ func StartCluster(t testing.TB, options ClusterOptions) *Cluster {
 
 	line, err := bufio.NewReader(stdout).ReadBytes('\n')
 	if err != nil {
-		t.Fatal("muster: cannot start a cluster: muster sandbox exited; it needs muster 0.3.0 or later")
+		t.Fatal("muster: cannot start a cluster: muster sandbox exited")
 	}
 	var announced struct {
 		Address, Error string

@@ -91,7 +91,7 @@ type fakeJob struct {
 func (j *fakeJob) answer(m fakeMessage) (any, error) {
 	r, err := muster.As[queueRequest](m.Body, nil)
 	if err != nil || r.Op == "heartbeat" || r.Op == "open" || r.Op == "close" {
-		return muster.Fields{"consumer": "consumer", "leaseMs": dayMs, "workflows": true}, err
+		return muster.Fields{"consumer": "consumer", "leaseMs": dayMs}, err
 	}
 	if r.Op != "take" {
 		j.mutex.Lock()

@@ -16,13 +16,11 @@ import (
 
 // A Client makes XATMI calls. Goroutines may share it.
 type Client struct {
-	cluster   *muster.Client
-	tables    tables
-	timeout   time.Duration
-	joinsOwn  bool          // its server takes part in every transaction that it begins
-	unawaited chan struct{} // has an item for each unfinished call without a reply
-	unread    int32         // atomic: 1 once ACall has sent something that the node may not have read
-	flushing  sync.Mutex    // two calls of Flush would each hold a part of unawaited
+	cluster  *muster.Client
+	tables   tables
+	timeout  time.Duration
+	joinsOwn bool  // its server takes part in every transaction that it begins
+	unread   int32 // atomic: 1 once ACall has sent something that the node may not have read
 }
 
 // A Reply is what a service returned. It also comes with TPESVCFAIL.
@@ -58,7 +56,7 @@ func (t Tables) Dial(ctx context.Context, config muster.Config) (*Client, error)
 }
 
 func (t Tables) newClient() (c *Client, err error) {
-	c = &Client{tables: t.tables, unawaited: make(chan struct{}, unawaitedCalls)}
+	c = &Client{tables: t.tables}
 	c.timeout, err = secondsIn("XATMI_TIMEOUT", defaultTimeout)
 	return c, err
 }
@@ -92,24 +90,6 @@ func (c *Client) Flush() {
 	defer cancel()
 	if atomic.SwapInt32(&c.unread, 0) == 1 {
 		_, _ = c.cluster.Call(ctx, "echo", nil) // The member reads calls in order.
-	}
-	c.flushing.Lock()
-	defer c.flushing.Unlock()
-	held := 0
-	for held < unawaitedCalls && c.reserve(ctx) {
-		held++
-	}
-	for ; held > 0; held-- {
-		<-c.unawaited
-	}
-}
-
-func (c *Client) reserve(ctx context.Context) bool {
-	select {
-	case c.unawaited <- struct{}{}:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 
@@ -220,26 +200,8 @@ func (c *Client) CallNoReply(ctx context.Context, service string, data any) erro
 	}
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
-	hasHandoffs, err := c.cluster.Supports(ctx, "handoff")
-	if err != nil {
-		return wrap(numberOf(err), err)
-	}
-	if hasHandoffs {
-		_, err = c.call(ctx, service, b, descriptor{NoReply: true}, "no-reply")
-		return err
-	}
-	if !c.reserve(ctx) {
-		return fail(TPETIME, "%d calls without a reply are still running", unawaitedCalls)
-	}
-	go func() {
-		defer func() { <-c.unawaited }()
-		ctx, cancel := context.WithTimeout(context.Background(), longestCall)
-		defer cancel()
-		if _, err := c.call(ctx, service, b, descriptor{NoReply: true}, nil); err != nil && muster.Code(err) != "TPESVCFAIL" {
-			log.Printf("xatmi: a call of %s without a reply failed: %v", service, err)
-		}
-	}()
-	return nil
+	_, err = c.call(ctx, service, b, descriptor{NoReply: true}, "no-reply")
+	return err
 }
 
 // prepare returns a call that must be made: its transaction already counts it as running.

@@ -68,10 +68,8 @@ func (c *Client) Post(ctx context.Context, event string, data any) (_ int, err e
 	defer cancel()
 	events := []muster.Fields{{"topic": topicOfEvent(event), "body": c.tables.stored(b, descriptor{})}}
 	request := muster.Fields{"events": events, "wait": true}
-	if tx != nil { // A transactional subscriber refuses the events of a member without this.
-		if canJoin, err := c.cluster.Supports(ctx, "transactions-0.5"); canJoin || err != nil {
-			request["tx"] = tx.token
-		}
+	if tx != nil {
+		request["tx"] = tx.token
 	}
 	counts, err := muster.As[struct{ Deliveries, Jobs int }](
 		c.send(WithoutTransaction(ctx), "muster.publish", request, nil))

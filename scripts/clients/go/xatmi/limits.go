@@ -12,7 +12,6 @@ const (
 	nameBytes       = 128 // of a service, queue or event
 	expressionBytes = 255 // of an event expression or filter, as in other implementations
 	corrIDBytes     = 32  // TMCORRIDLEN
-	unawaitedCalls  = 32  // calls without a reply on a node without handoffs: half of a worker's 64
 	localForwards   = 16  // within one server in a transaction, to end a cycle
 
 	jsonDepth    = 56        // levels of a JSON buffer: a message has 64, and wraps the buffer in a few

@@ -156,12 +156,6 @@ class Client:
         return self._listing("schedule-list", "schedules")
 
     def _listing(self, op: str, field: str) -> list[Message]:
-        """Asks for all at once, as older members expect, or if that is too large, in pages."""
-        try:
-            return list(queue_request(self._session(), op)[field])
-        except ClusterError as error:
-            if error.code != "TOO_LARGE":
-                raise
         items: list[Message] = []
         page: Message = {"next": ""}
         while "next" in page:
@@ -227,8 +221,9 @@ class Client:
                     offer.update(transactional=True, prepared=participant.recover())
                 try:
                     peer = session.connector.dial(deadline, offer)
-                except ClusterError:
-                    if peer is None and not deadline.cancelled:
+                except ClusterError as error:
+                    is_final = peer is None or error.code == "PROTOCOL_MISMATCH"
+                    if is_final and not deadline.cancelled:
                         raise
                     deadline.sleep(REOFFER_S)
                 else:

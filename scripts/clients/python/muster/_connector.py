@@ -17,6 +17,7 @@ from ._peer import CAPABILITIES, Handlers, Peer
 from ._stream import Stream
 from ._threads import spawn
 from ._tls import Credentials
+from ._version import CLUSTER_VERSION, check_version
 
 DIAL_S = 2  # For each address.
 DISCOVERED_MEMBERS = 8  # Enough to include every voter.
@@ -61,7 +62,7 @@ class Connector:
     def dial(self, deadline: Deadline, *requests: Message) -> Peer:
         """Connects to the next member that accepts the hello and the requests."""
         failures: list[str] = []
-        refusals: list[str] = []
+        refusals: list[ClusterError] = []
         candidates = self._candidates()
         for address in candidates:
             if failures and not deadline.remaining:
@@ -73,10 +74,13 @@ class Connector:
             except (OSError, ValueError, ClusterError) as error:
                 failures.append(f"{address} ({error})")
                 if isinstance(error, ClusterError) and not error.retryable:
-                    refusals.append(error.code)
+                    refusals.append(error)
+        for refusal in refusals:
+            if refusal.code == "PROTOCOL_MISMATCH":  # Waiting for the other members would not help.
+                raise ClusterError(refusal.code, refusal.message, started=False)
         text = f"Cannot connect to {', '.join(failures)}"
         if len(refusals) == len(candidates):
-            raise ClusterError(refusals[0], text, started=False)
+            raise ClusterError(refusals[0].code, text, started=False)
         raise ClusterError("NO_CLUSTER", text, True, started=False)
 
     def start(self, peer: Peer, handlers: Handlers, concurrency: int) -> None:
@@ -130,6 +134,7 @@ class Connector:
             return connection
 
         hello: Message = {"type": "hello", "protocol": 1, "role": "client"}
+        hello["version"] = CLUSTER_VERSION
         hello["capabilities"] = [*CAPABILITIES, "transactions", "one-phase"]
         if address not in self._addresses:
             hello["cluster"] = self._cluster  # Another cluster may have the address by now.
@@ -141,8 +146,9 @@ class Connector:
         peer = Peer(channel)
         try:
             peer.send(hello)
-            peer.greeting = unwrap(peer.read())
-            peer.cluster = peer.greeting.get("cluster")
+            welcome = unwrap(peer.read())
+            check_version(welcome)
+            peer.cluster = welcome.get("cluster")
             for request in requests:
                 peer.send(request)
                 unwrap(peer.read())

@@ -12,7 +12,6 @@ from ._codec import Message
 from ._deadline import Cancellation, Deadline, steady_time
 from ._errors import ClusterError, log_error
 from ._job import Job
-from ._job_writer import has_old_voter
 from ._session import STATE_TIMEOUT_S, Session
 from ._threads import is_main_thread, spawn
 
@@ -81,8 +80,7 @@ class JobWorker:
                 attempts = deadline.narrow(STATE_TIMEOUT_S)
                 return self.session.request(body, attempts, QUEUE_SERVICE, traceparent=traceparent)
             except ClusterError as error:
-                is_futile = request["op"] == "spawn" and has_old_voter(error)
-                if not error.retryable or is_futile or not deadline.remaining:
+                if not error.retryable or not deadline.remaining:
                     raise
                 self.report(error)
 
@@ -107,7 +105,6 @@ class Consumer:
         opened = worker.send(deadline, {"op": "open"})
         self.jobs: dict[str, Job] = {}
         self.ended = Cancellation()
-        self.has_workflows = bool(opened.get("workflows"))
         self._worker = worker
         self._id: str = opened["consumer"]
         self._lease_s: float = opened["leaseMs"] / 1_000 - CONSUMER_MARGIN_S
@@ -131,10 +128,11 @@ class Consumer:
         """Starts jobs until it raises the reason to stop."""
         deadline = deadline.narrow(math.inf, self._retired)
         take = {"op": "take", "consumer": self._id, "cursor": 0, "waitMs": TAKE_WAIT_MS}
+        take["workflows"] = True  # This library reads the records of jobs.
         try:
             while True:
                 take["max"] = self._worker.wait_for_slots(deadline)
-                reply = self._take(deadline, take)
+                reply = self._worker.send(deadline, take)
                 take["cursor"] = reply["cursor"]
                 self._start(reply)
         except ClusterError as error:
@@ -165,16 +163,6 @@ class Consumer:
             self.ended.set()
         self._worker.session.on_close.discard(self.close)
         self._worker.consumers.discard(self)
-
-    def _take(self, deadline: Deadline, take: Message) -> Message:
-        if self.has_workflows:
-            try:
-                return self._worker.send(deadline, {**take, "workflows": True})
-            except ClusterError as error:
-                if error.code not in ("BAD_REQUEST", "NOT_SUPPORTED"):
-                    raise
-                self.has_workflows = False  # An older member. A heartbeat may bring better news.
-        return self._worker.send(deadline, take)
 
     def _start(self, reply: Message) -> None:
         with self._changed:
@@ -226,7 +214,6 @@ class Consumer:
                 reply = self.send({"op": "heartbeat", "consumer": self._id})
                 with self._changed:
                     self._held_until = sent_at + self._lease_s
-                    self.has_workflows = bool(reply.get("workflows"))
                     for token in self.jobs.keys() & reply["cancelled"]:
                         self.jobs[token]._abort()
         except ClusterError as error:

@@ -15,8 +15,6 @@ WRITE_RETRY_S = 0.25  # After a write was refused for a reason that may pass.
 class JobHolder(Protocol):
     """What a job needs of its consumer."""
 
-    has_workflows: bool  # Whether the engine last said that it has them.
-
     def send(self, request: Message, traceparent: str | None = None) -> Message: ...
 
     def check_lease(self) -> None: ...
@@ -50,9 +48,5 @@ class JobWriter:
             if not reply.get("refused"):
                 return reply
             error = error_from(reply["refused"][self._token])
-            if not error.retryable or has_old_voter(error) or self._cancelled.wait(WRITE_RETRY_S):
+            if not error.retryable or self._cancelled.wait(WRITE_RETRY_S):
                 raise error
-
-
-def has_old_voter(error: ClusterError) -> bool:
-    return error.code == "NOT_READY" and "missing" in (error.details or {})

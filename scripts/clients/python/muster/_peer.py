@@ -123,7 +123,6 @@ class Call:
 
     def forward(self, service: str, body: Any = None) -> Forward:
         """Hands the call over to another service: `return call.forward(service, body)`."""
-        self._node.require("forward")
         return Forward(service, body)
 
     def stream(
@@ -183,7 +182,6 @@ class Peer:
     def __init__(self, channel: Channel) -> None:
         self.channel = channel
         self.cluster: str | None = None
-        self.greeting: Message = {}  # The node's welcome, or its hello to a worker.
         self.retired = Cancellation()  # Set once new requests must go elsewhere.
         self.ended = threading.Event()  # Set once it is closed and its branches are given up.
         self.participant: Participant | None = None
@@ -217,8 +215,6 @@ class Peer:
     def ask(self, message: Message, deadline: Deadline) -> Any:
         """Sends a request once and returns its answer."""
         deadline.check()
-        if message.get("tx"):  # An older member would run the call outside the transaction.
-            self.require("transactions")
         number, answer = next(self._ids), None
         timeout_ms = max(1, int(min(deadline.remaining, MAX_CALL_S) * 1_000))
         data = encode({**message, "id": number, "timeoutMs": timeout_ms})
@@ -240,16 +236,8 @@ class Peer:
                 self.send({"type": "cancel", "id": number})
             self._close_if_drained()
 
-    def require(self, capability: str) -> None:
-        """Raises NOT_SUPPORTED if the node lacks a protocol extension."""
-        if capability not in self.greeting.get("capabilities", ()):
-            name = self.greeting["node"]["name"]
-            reason = f"Member {name} does not support {capability}: upgrade it"
-            raise ClusterError("NOT_SUPPORTED", reason, False, {"capability": capability}, False)
-
     def stream(self, message: Message, deadline: Deadline) -> Stream:
         """Sends a call as a stream."""
-        self.require("streams")
         deadline.check()
         number = next(self._ids)
         timeout_ms = max(1, int(min(deadline.remaining, MAX_STREAM_S) * 1_000))

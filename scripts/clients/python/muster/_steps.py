@@ -108,9 +108,9 @@ class StepDriver:
 class JobSteps:
     """The steps and waits of one run.
 
-    Steps go to the checkpoint, as in version 0.2.0, until the job needs records. Once the handler
-    has used a wait or `attempts`, a step returns, raises the application's error or CANCELLED, or
-    raises `Suspended`. History alone must not do that: a handler of 0.2.0 expects an error.
+    Steps go to the checkpoint until the job needs records. Once the handler has used a wait or
+    `attempts`, a step returns, raises the application's error or CANCELLED, or raises `Suspended`.
+    History alone must not do that: a handler with only plain steps expects an error.
     """
 
     def __init__(self, job: SteppedJob, holder: JobHolder, writer: JobWriter, run: JobRun) -> None:
@@ -312,10 +312,6 @@ class JobSteps:
         code = error.code if isinstance(error, ClusterError) else "TOO_LARGE"
         if code == "TOO_LARGE":
             return ClusterError("REJECT", f"The {what} cannot be stored: {error_text(error)}")
-        if code == "BAD_REQUEST" and not self._holder.has_workflows:
-            return ClusterError(
-                "NOT_READY", f"Workflows need Muster 0.3.0 on every member: {error}"
-            )
         return error
 
     async def _call(self, driver: StepDriver, scope: StepScope, action: Callable[[], Any]) -> Any:
@@ -455,13 +451,13 @@ class JobSteps:
             return self._save({**self._saved(), key: value})
 
     def _save(self, checkpoint: Message) -> bool:
-        """Replaces the checkpoint, unless that is too large and the engine has records."""
+        """Replaces the checkpoint, unless that is too large."""
         try:
             self._job.save(checkpoint)
         except ClusterError as error:
             if error.code not in ("TOO_LARGE", "BAD_REQUEST"):
                 self._run.refusal = error
-            if error.code != "TOO_LARGE" or not self._holder.has_workflows:
+            if error.code != "TOO_LARGE":
                 raise
             self._is_recording = True
             return False

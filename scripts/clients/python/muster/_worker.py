@@ -16,6 +16,7 @@ from ._generators import run_async_generator, run_generator
 from ._participant import Participant, ParticipantHooks
 from ._peer import CAPABILITIES, Call, Handlers, Peer
 from ._threads import CoroutineRunner
+from ._version import check_version
 
 EXIT_GRACE_S = 0.5  # For handlers that still run when the input ends.
 BY_HAND = "This program waits for calls, as lines of JSON: run it with muster serve NAME -- CMD"
@@ -95,7 +96,6 @@ class Worker:
             self._node.handlers.pop(name, None)
 
     def _ask(self, request: str, name: str) -> None:
-        self._node.require("advertise")
         self._node.ask({"type": request, "services": [name]}, Deadline(None))
 
 
@@ -115,9 +115,10 @@ def serve(
         print(BY_HAND, file=sys.stderr)
     node = Peer(StdioChannel())
     try:
-        hello = node.greeting = node.read()
+        hello = node.read()
     except OSError:
         return
+    check_version(hello)
     ready = {"type": "ready", "ping": True, "ahead": True, "capabilities": CAPABILITIES}
     if transactional:
         node.participant = Participant(transactional)

@@ -1,6 +1,7 @@
 /** Plays both the node and the client of a worker. */
 import { assertEquals } from "@std/assert";
 import { Buffer } from "node:buffer";
+import { CLUSTER_VERSION } from "../../../support/clients/language.ts";
 import { until } from "../../../support/polling.ts";
 import { type Built, Peer } from "./peers.ts";
 
@@ -29,7 +30,7 @@ async function exchange(socket: Deno.Conn, text: string, mostBytes = 100): Promi
 export async function checkProtocol(built: Built, test: Deno.TestContext): Promise<void> {
   await using worker = new Peer(built);
   await worker.write(
-    '{"type":"hello","services":["work"],"concurrency":1,"capabilities":["advertise"]}',
+    JSON.stringify({ type: "hello", version: CLUSTER_VERSION, services: ["work"], concurrency: 1 }),
   );
   await worker.read();
   let id = 0;

@@ -1,6 +1,4 @@
-/* XATMI with the usual extensions: sessions, transactions, queues and events.
- * In every header, XATMI_0_3_NAMES hides the names that version 0.3 lacked, which a program may
- * have for itself. */
+/* XATMI with the usual extensions: sessions, transactions, queues and events. */
 #ifndef MUSTER_ATMI_H
 #define MUSTER_ATMI_H
 
@@ -29,7 +27,6 @@ typedef struct tpinfo_t {
 
 int tpinit(TPINIT *info);
 int tpterm(void);
-#ifndef XATMI_0_3_NAMES
 /* The same in a thread that a server has started. */
 int tpappthrinit(TPINIT *info);
 int tpappthrterm(void);
@@ -92,7 +89,6 @@ int tpadvertise_full(const char *service, void (*function)(TPSVCINFO *), const c
 int tpisautobuf(char *buffer);
 /* Stops the server once its calls are answered. It ends a client at once. */
 void tpexit(void);
-#endif
 
 /* getenv, and a putenv that copies its argument */
 char *tuxgetenv(const char *name);
@@ -115,7 +111,6 @@ int tptoutget(void);
 #define TP_CMT_LOGGED 0x1
 #define TP_CMT_COMPLETE 0x2
 
-#ifndef XATMI_0_3_NAMES
 /* Flags of calls */
 #ifndef TPTRANSUSPEND
 #define TPTRANSUSPEND 0x40000
@@ -129,7 +124,6 @@ int tptoutget(void);
 #define TPTXCOMMITDLOG 0x4
 #define TPTXNOOPTIM 0x100
 #define TPTXTMSUSPEND 0x200
-#endif
 #endif
 
 typedef struct tp_tranid_t {
@@ -161,7 +155,6 @@ int tpscmt(long flags);
 #define TPQTIME_ABS 0x200
 #define TPQTIME_REL 0x400
 #define TPQPEEK 0x1000
-#ifndef XATMI_0_3_NAMES
 #ifndef TPQGETBYMSGID
 #define TPQGETBYMSGID 0x40000
 #endif
@@ -181,7 +174,6 @@ int tpscmt(long flags);
 #define TPQQOSPERSISTENT 0x2
 #define TPQQOSNONPERSISTENT 0x4
 #endif
-#endif
 
 /* Values of TPQCTL.diagnostic */
 #define QMEINVAL (-1)
@@ -197,13 +189,11 @@ int tpscmt(long flags);
 #define QMENOMSG (-11)
 #define QMEINUSE (-12)
 #define QMENOSPACE (-13)
-#ifndef XATMI_0_3_NAMES
 #ifndef QMERELEASE
 #define QMERELEASE (-14)
 #define QMEINVHANDLE (-15)
 #define QMESHARE (-16)
 #define QMENOTA QMEABORTED
-#endif
 #endif
 
 typedef struct tpqctl_t {
@@ -280,10 +270,8 @@ int xatmi_serve(int argc, char **argv, const xatmi_server *server);
 }
 #endif
 
-#ifndef XATMI_0_3_NAMES
 #include "xatmi_notify.h"
 #include "xatmi_records.h"
 #include "xatmi_vendor.h"
-#endif
 
 #endif

@@ -11,10 +11,8 @@
 #ifndef FMLTYPE
 #define FMLTYPE FMLTYPE32
 #endif
-#ifndef XATMI_0_3_NAMES
 #ifndef MAXFBLEN
 #define MAXFBLEN MAXFBLEN32
-#endif
 #endif
 #define Ferror Ferror32
 #define Falloc Falloc32
@@ -82,7 +80,6 @@
 #define Ftype Ftype32
 #define Fstrerror Fstrerror32
 #define F_error F_error32
-#ifndef XATMI_0_3_NAMES
 #ifndef Fchksum
 #define Fchksum Fchksum32
 #endif
@@ -106,7 +103,6 @@
 #endif
 #ifndef Fboolpr
 #define Fboolpr Fboolpr32
-#endif
 #endif
 
 #include "xatmi_records.h"

@@ -25,7 +25,6 @@ typedef int FLDOCC32;
 #define FLD_STRING 5
 #define FLD_CARRAY 6
 
-#ifndef XATMI_0_3_NAMES
 #ifndef FLD_FML32
 #define FLD_FML32 10 /* an embedded buffer */
 #endif
@@ -49,7 +48,6 @@ typedef int FLDOCC32;
 #ifndef FSTDXINT
 #define FSTDXINT 16
 #endif
-#endif
 
 /* Values of Ferror32, of which each thread has its own */
 #define FMINVAL 0
@@ -66,7 +64,6 @@ typedef int FLDOCC32;
 #define FFTOPEN 11
 #define FFTSYNTAX 12
 #define FEINVAL 13
-#ifndef XATMI_0_3_NAMES
 #ifndef FBADTBL
 #define FBADTBL 14
 #endif
@@ -90,7 +87,6 @@ typedef int FLDOCC32;
 #endif
 #ifndef FMAXVAL
 #define FMAXVAL 21
-#endif
 #endif
 
 int *xatmi_field_error_location(void);
@@ -185,7 +181,6 @@ void F_error32(const char *prefix);
 #define XATMI_TEXT char *
 #endif
 
-#ifndef XATMI_0_3_NAMES
 long Fchksum32(FBFR32 *buffer);
 int Fmove32(char *target, FBFR32 *source);
 int Fsubset32(FBFR32 *buffer, FBFR32 *part);
@@ -201,7 +196,6 @@ int Fboolev32(FBFR32 *buffer, char *tree);
 double Ffloatev32(FBFR32 *buffer, char *tree);
 void Fboolpr32(char *tree, FILE *file);
 void Ftreefree32(char *tree);
-#endif
 
 /* For ubf.h, where Enduro/X differs from Tuxedo. With this bit in a type, a float converts to a
  * string with 5 decimals, and in a ported program a char is unsigned. */

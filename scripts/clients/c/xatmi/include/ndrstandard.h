@@ -11,9 +11,7 @@
 #include "ndrx_config.h"
 #include "ubf.h"
 #include "xa.h"
-#if !defined(XATMI_0_3_NAMES) && !defined(XATMI_0_4_NAMES)
 #include "xatmi_extensions.h"
-#endif
 
 #ifndef EXSUCCEED
 #define EXSUCCEED 0

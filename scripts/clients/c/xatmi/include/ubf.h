@@ -20,7 +20,6 @@ typedef int BFLDOCC;
 #define BFLD_DOUBLE FLD_DOUBLE
 #define BFLD_STRING FLD_STRING
 #define BFLD_CARRAY FLD_CARRAY
-#ifndef XATMI_0_3_NAMES
 #ifndef BFLD_INT
 #define BFLD_INT FLD_INT
 #endif
@@ -51,7 +50,6 @@ typedef int BFLDOCC;
 #ifndef BF_LENGTH
 #define BF_LENGTH UBFFLDMAX
 #endif
-#endif
 
 #define BMINVAL FMINVAL
 #define BALIGNERR FALIGNERR
@@ -67,7 +65,6 @@ typedef int BFLDOCC;
 #define BFTOPEN FFTOPEN
 #define BFTSYNTAX FFTSYNTAX
 #define BEINVAL FEINVAL
-#ifndef XATMI_0_3_NAMES
 #ifndef BBADTBL
 #define BBADTBL FBADTBL
 #endif
@@ -91,7 +88,6 @@ typedef int BFLDOCC;
 #endif
 #ifndef BMAXVAL
 #define BMAXVAL FMAXVAL
-#endif
 #endif
 #define Berror Ferror32
 
@@ -264,11 +260,9 @@ static inline int Bfldtype(BFLDID id) {
     return Fldtype32((FLDID32)id);
 }
 static inline char *Btype(BFLDID id) {
-#ifndef XATMI_0_3_NAMES
     static char ubf[] = "ubf", view[] = "view";
     if (Bfldtype(id) == BFLD_UBF) return ubf;
     if (Bfldtype(id) == BFLD_VIEW) return view;
-#endif
     return Ftype32((FLDID32)id);
 }
 #define Bstrerror Fstrerror32
@@ -280,7 +274,6 @@ extern "C" {
 
 /* A program may have its own versions of the following calls: they are weak symbols. */
 
-#ifndef XATMI_0_3_NAMES
 typedef struct xatmi_last_added {
     BFLDID last_Baddfast;
 } Bfld_loc_info_t;
@@ -330,7 +323,6 @@ void Btreefree(char *tree);
 /* Lets expressions that are compiled later call NAME() or NAME('argument'). NULL removes it. */
 int Bboolsetcbf(XATMI_TEXT name, long (*function)(UBFH *buffer, char *name));
 int Bboolsetcbf2(XATMI_TEXT name, long (*function)(UBFH *buffer, char *name, char *argument));
-#endif
 
 #ifdef __cplusplus
 }

@@ -63,13 +63,11 @@ extern "C" {
 #define TPMAXVAL 25
 
 #define X_OCTET "X_OCTET"
-#ifndef XATMI_0_3_NAMES
 #ifndef X_COMMON
 #define X_COMMON "X_COMMON"
 #endif
 #ifndef X_C_TYPE
 #define X_C_TYPE "X_C_TYPE"
-#endif
 #endif
 #define XATMI_SERVICE_NAME_LENGTH 128
 
@@ -130,7 +128,7 @@ void tpsvrthrdone(void);
 #endif
 
 /* Enduro/X declares everything here, and its atmi.h only includes this file. */
-#if defined(XATMI_ENDUROX_NAMES) && !defined(XATMI_0_3_NAMES)
+#ifdef XATMI_ENDUROX_NAMES
 #include "atmi.h"
 #endif
 

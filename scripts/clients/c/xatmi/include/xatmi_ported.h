@@ -1,5 +1,5 @@
-/* Marks a program as written for Tuxedo or Enduro/X. The vendors' headers that 0.3.0 lacked include
- * this, so a program that was written for 0.3.0 keeps that version's behavior. */
+/* Marks a program as written for Tuxedo or Enduro/X. The headers that only those vendors have
+ * include this. */
 #ifndef MUSTER_XATMI_PORTED_H
 #define MUSTER_XATMI_PORTED_H
 

@@ -1,7 +1,6 @@
 /* Records (C structures that a view describes), and buffers as text. Each of atmi.h, fml32.h, fml.h
  * and ubf.h includes this file, and gets its own section. The parameters are not const, so that a
  * program's own declarations in the vendors' style agree with these. */
-#ifndef XATMI_0_3_NAMES
 
 #ifdef __cplusplus
 extern "C" {
@@ -151,6 +150,4 @@ int Bvextread(char *record, char *view, FILE *file);
 
 #ifdef __cplusplus
 }
-#endif
-
 #endif

@@ -73,15 +73,13 @@ int ndrx_main_integra(int argc, char **argv, int (*init)(int, char **), void (*d
 }
 #endif
 
-#if !defined(XATMI_0_4_NAMES) && !defined(XATMI_0_5_NAMES)
 #include "xatmi_postgresql.h"
-#endif
 
 /* These bring short names, such as `_` and `Badd`, that a program may use for something else. */
 #ifdef XATMI_TUXEDO_NAMES
 #include "fml32.h"
 #include "tmenv.h"
-#if !defined(TX_OK) && !defined(XATMI_0_5_NAMES)
+#ifndef TX_OK
 #include "tx.h"
 #endif
 #endif

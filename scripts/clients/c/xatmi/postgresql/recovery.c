@@ -44,7 +44,7 @@ static void carry_out(const cJSON *branches, bool commits, cJSON *finished) {
 }
 
 /* Reports the branches in `finished`, and replaces them. Returns the master's decisions, or NULL if
- * it or the database was out of reach. An older node refuses the request, and so has none. */
+ * it or the database was out of reach. */
 static cJSON *run_round(muster_client *client, cJSON *finished) {
     cJSON *request = xatmi_object();
     xatmi_put(request, "store", cJSON_CreateString(xatmi_pg_database.store));
@@ -60,8 +60,6 @@ static cJSON *run_round(muster_client *client, cJSON *finished) {
     while (decisions && finished->child) cJSON_DeleteItemFromArray(finished, 0);
     carry_out(xatmi_get(decisions, "commit"), true, finished);
     carry_out(xatmi_get(decisions, "abort"), false, finished);
-    if (error && (!strcmp(error->code, "UNKNOWN_SERVICE") || !strcmp(error->code, "FORBIDDEN")))
-        decisions = xatmi_object();
     muster_error_free(error);
     cJSON_Delete(request);
     return decisions;

@@ -355,9 +355,8 @@ static attempt try_with(const char *option, bool is_verbose) {
 /* atmi.h declares the vendors' short names only on request, since programs may use them otherwise.
  * So sources that fail without them get each vendor's in turn. If all fail, the attempt that came
  * furthest, and then the one with the shortest report, is taken to have the right set. */
-static bool build(bool is_verbose, bool has_sources, bool is_cxx) {
-    static const char *const options[] = {"-DXATMI_TUXEDO_NAMES", "-DXATMI_ENDUROX_NAMES",
-                                          "-DXATMI_TUXEDO_NAMES -DXATMI_0_5_NAMES"};
+static bool build(bool is_verbose, bool has_sources) {
+    static const char *const options[] = {"-DXATMI_TUXEDO_NAMES", "-DXATMI_ENDUROX_NAMES"};
     if (!has_sources) return run(is_verbose, stderr);
     attempt best = try_with(NULL, is_verbose);
     for (size_t i = 0; i < sizeof options / sizeof *options; i++) {
@@ -367,15 +366,6 @@ static bool build(bool is_verbose, bool has_sources, bool is_cxx) {
                              ? strlen(next.report) < strlen(best.report)
                              : next.is_compiled;
         if (next.is_built || (is_better && *next.report)) best = next;
-    }
-    for (int minor = 4; minor >= 3 && !best.is_built && *best.report; minor--) {
-        /* For a program with its own version of a newer name. A wrong call of a function that is
-         * then hidden must remain an error. */
-        static char hiding[80];
-        snprintf(hiding, sizeof hiding, "-DXATMI_0_%d_NAMES%s", minor,
-                 is_cxx ? "" : " -Werror=implicit-function-declaration");
-        attempt next = try_with(hiding, is_verbose);
-        if (next.is_built) best = next;
     }
     fputs(best.report, stderr);
     if (best.option) {
@@ -440,7 +430,7 @@ int main(int argc, char **argv) {
     add(&command, "-L%s/lib", prefix);
     if (xa_switch && strcmp(xa_switch, POSTGRESQL_SWITCH) == 0) add_postgresql();
     add_split(&command, MUSTER_LIBS " -lm");
-    bool is_built = build(is_verbose, is_cxx || has_input(C_SOURCES), is_cxx);
+    bool is_built = build(is_verbose, is_cxx || has_input(C_SOURCES));
     if (source && !is_kept) unlink(source);
     return !is_built;
 }

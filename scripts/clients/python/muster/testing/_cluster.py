@@ -96,7 +96,7 @@ def _read_announcement(process: subprocess.Popen[bytes]) -> Any:
     line = process.stdout.readline()
     if not line:
         code = process.wait()
-        return {"error": f"muster sandbox exited with {code}; it needs muster 0.3.0 or later"}
+        return {"error": f"muster sandbox exited with {code}"}
     try:
         return json.loads(line)
     except ValueError:

@@ -99,7 +99,7 @@ class FakeJob:
         if request["op"] == "take" and self.ended.is_set():
             return None
         if request["op"] in ("heartbeat", "close"):  # These must not wait for a slow child.
-            return {"type": "reply", "body": {"cancelled": [], "workflows": True}}
+            return {"type": "reply", "body": {"cancelled": []}}
         if not self._mutex.acquire(timeout=TAKE_WAIT_S if request["op"] == "take" else -1):
             return {"type": "reply", "body": {"jobs": [], "cursor": self.run.runs}}
         try:
@@ -109,7 +109,7 @@ class FakeJob:
 
     def _execute(self, op: str, request: Message) -> Message:
         if op == "open":
-            return {"consumer": "consumer", "leaseMs": DAY_MS, "workflows": True}
+            return {"consumer": "consumer", "leaseMs": DAY_MS}
         if op == "take":
             return {"jobs": self._deliver(), "cursor": self.run.runs, "runTimeoutMs": DAY_MS}
         if op == "settle":

@@ -14,7 +14,7 @@ from .._config import Address
 from .._connector import Connector
 from .._consumer import QUEUE_SERVICE
 from .._errors import ClusterError, error_text
-from .._peer import CAPABILITIES, Peer
+from .._peer import Peer
 from .._session import Session
 from .._threads import CoroutineRunner, spawn
 
@@ -154,7 +154,6 @@ class MemoryChannel:
 def peer_on(channel: MemoryChannel) -> Peer:
     peer = Peer(channel)
     peer.cluster = "fake"
-    peer.greeting = {"node": {"name": "fake"}, "capabilities": CAPABILITIES}
     return peer
 
 
