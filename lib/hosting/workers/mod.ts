@@ -10,11 +10,11 @@
  * | owns                                  | file                    |
  * |---------------------------------------|-------------------------|
  * | the node component                    | `workers.ts`            |
- * | the rights that its requests need     | `serving_rights.ts`     |
+ * | its requests, and their rights        | `system_services.ts`    |
  * | what it needs of call routing         | `calling_part.ts`       |
  * | the process port; orphans of a crash  | `processes.ts`          |
  * | program options and the public handle | `program_options.ts`    |
- * | types for operator requests; limits   | `views.ts`, `limits.ts` |
+ * | types for operators' views; limits    | `views.ts`, `limits.ts` |
  * | validation of configuration           | `configuration/mod.ts`  |
  * | the pure supervision state machine    | `supervision/mod.ts`    |
  * | the pure machine that replaces them   | `switching/mod.ts`      |
@@ -32,6 +32,7 @@ export type * from "./program_options.ts";
 export type { ForwardAuthOptions, HttpOptions, Move, Relay, RelayHold } from "../web/mod.ts";
 export type { WorkerProtocol } from "./supervision/mod.ts";
 export type { ReadPlans } from "./programs/mod.ts";
+export { SERVING_SERVICE, type ServingRequest } from "./system_services.ts";
 export type * from "./views.ts";
 export * from "./workers.ts";
 export { proxySecretsOf, withoutProxySecrets } from "./proxy_secrets.ts";

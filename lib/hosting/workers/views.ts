@@ -30,25 +30,10 @@ export interface LogLine {
   readonly trace?: string;
 }
 
-/** A request to the system service `muster.serving`. */
-export type ServingRequest =
-  /** Answered with `{ programs: ProgramView[], groups: GroupView[] }`; in pages with `after`. */
-  | { op: "ps"; after?: string }
-  /**
-   * The lines after `after`, or the last `lines` (default 20), waiting up to `waitMs` for one.
-   * Answered with `{ lines: LogLine[], next: number }`, where `next` is the next `after`.
-   */
-  | {
-    op: "logs";
-    program?: string;
-    worker?: number;
-    after?: number;
-    lines?: number;
-    waitMs?: Millis;
-  }
-  /** Each is answered with `{ program: ProgramView }` when it is done. */
-  | { op: "start" | "stop" | "restart" | "reload"; program: string }
-  /** All programs of a group, in their order; answered with `{ programs: ProgramView[] }`. */
-  | { op: "start" | "stop" | "restart"; group: string }
-  /** Answered with `{ program: ProgramView }`. */
-  | { op: "scale"; program: string; workers: readonly [fewest: number, most: number] };
+/** A page of log lines. */
+export interface LinesRead {
+  /** Oldest first. */
+  readonly lines: LogLine[];
+  /** The `after` for the next page. */
+  readonly next: number;
+}

@@ -1,7 +1,5 @@
 import {
   ClusterError,
-  isJsonObject,
-  isNonEmptyString,
   type Json,
   type Message,
   type Metric,
@@ -9,7 +7,6 @@ import {
   NO_NEEDS,
   OPERATE_NEEDS,
   type Processes,
-  SERVICE_NAME_CHARACTERS,
   type Timer,
 } from "../../base/core/mod.ts";
 import type { HostNode, Messages, Part, SystemServices } from "../../base/part/mod.ts";
@@ -33,7 +30,14 @@ import type {
   SwitchOptions,
 } from "./program_options.ts";
 import type { AcquireLock, CallForWorker, Programs, ReadPlans } from "./programs/mod.ts";
-import { checkScope, needsOfServing } from "./serving_rights.ts";
+import {
+  checkScope,
+  DIRECT_SERVICE,
+  type DirectRequest,
+  SERVING_SERVICE,
+  type ServingReply,
+  type ServingRequest,
+} from "./system_services.ts";
 import type { Maintenance, Move, WebProxy } from "../web/mod.ts";
 
 /** Milliseconds after joining at which a node looks for orphaned processes. */
@@ -70,20 +74,8 @@ export class Workers implements Part {
   readonly name = "workers";
   /** Serves operator requests, and those of the direct path. */
   readonly services: SystemServices = {
-    "muster.serving": {
-      from: "anyone",
-      needs: needsOfServing,
-      serve: (request) => this.#answer(request),
-    },
-    "muster.direct": {
-      from: "anyone",
-      needs: (request) => {
-        const service = isJsonObject(request) && request["service"];
-        const name = isNonEmptyString(service, SERVICE_NAME_CHARACTERS) ? service : "muster.direct";
-        return [{ action: "call", name }];
-      },
-      serve: (request, context) => this.#answerDirect(request, context as ServedCall),
-    },
+    ...SERVING_SERVICE.offer((request) => this.#answer(request)),
+    ...DIRECT_SERVICE.offer((request, call: ServedCall) => this.#answerDirect(request, call)),
   };
   /** Offers from clients, whose rights are checked later per service, and configuration reloads. */
   readonly messages: Messages = {
@@ -315,13 +307,13 @@ export class Workers implements Part {
     return await applyConfig(this.#readPlans, () => this.#load());
   }
 
-  async #answer(request: Json): Promise<Json> {
+  async #answer(request: ServingRequest): Promise<ServingReply> {
     const programs = await this.#load();
     checkScope(programs, request);
     return await programs.answer(request);
   }
 
-  async #answerDirect(request: Json, context: ServedCall): Promise<Json> {
+  async #answerDirect(request: DirectRequest, context: ServedCall): Promise<Json> {
     if (this.#direct === undefined) {
       const { DirectPath } = await import("./direct/mod.ts");
       const programOf = (service: string) => this.#programs?.serving(service);

@@ -26,6 +26,8 @@ const FOR_ALL = new Set([
 /** Bodies of every operation that a service has, where what it takes depends on that. */
 const OPERATIONS: Readonly<Record<string, Json[]>> = {
   "muster.serving": ["ps", "logs", "start", "scale", "restart"].map((op) => ({ op })),
+  "muster.direct": ["ticket", "collect"]
+    .map((op) => ({ op, service: "a", socket: `muster-${"0".repeat(32)}` })),
   "muster.security": ["token-list", "ca-status"].map((op) => ({ op })),
   "muster.query": [{ service: "greet" }],
   "muster.publish": [{ events: [{ topic: "a", body: 1 }] }],

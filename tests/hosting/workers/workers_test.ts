@@ -7,7 +7,7 @@ Deno.test("a caller that may see the cluster sees its programs, and not what the
   const needs = new Workers(none, none, none, none, none).services["muster.serving"]?.needs;
   const of = (request: Json) => needs?.(request);
   assertEquals(of({ op: "ps" }), SEE_NEEDS);
-  for (const request of [{ op: "logs" }, { op: "stop", program: "a" }, null, "ps"]) {
+  for (const request of [{ op: "logs" }, { op: "stop", program: "a" }]) {
     assertEquals(of(request), OPERATE_NEEDS);
   }
 });

@@ -1,16 +1,10 @@
-import {
-  ClusterError,
-  isJsonObject,
-  isLoopback,
-  type Json,
-  parseAddress,
-  sleep,
-} from "../../../base/core/mod.ts";
+import { isLoopback, type Json, parseAddress, sleep } from "../../../base/core/mod.ts";
 import type { HostNode } from "../../../base/part/mod.ts";
 import type { ServedCall, ServiceRegistry } from "../../../base/rpc/mod.ts";
 import { accessFault, type Connection } from "../../../base/transport/mod.ts";
 import type { RunningProgram, Worker } from "../programs/mod.ts";
 import type { CallingPart } from "../calling_part.ts";
+import type { DirectRequest } from "../system_services.ts";
 import {
   CROWDED_CLIENT_TICKETS,
   CROWDED_NODE_TICKETS,
@@ -23,17 +17,6 @@ import {
 } from "./limits.ts";
 import { type Grant, outcomeLost, type Terms, Ticket } from "./ticket.ts";
 import { WorkerTickets } from "./worker_tickets.ts";
-
-/** A client must not be able to point a worker at another program's socket. */
-const SOCKET = /^muster-[\da-f]{32}$/;
-
-/** A client's request for a ticket. */
-interface TicketRequest {
-  readonly service: string;
-  readonly socket: string;
-  readonly resends: boolean;
-  readonly wantsMailbox: boolean;
-}
 
 /** Serves `muster.direct`, and decides who gets and keeps a ticket. */
 export class DirectPath {
@@ -59,34 +42,14 @@ export class DirectPath {
     this.#programOf = programOf;
   }
 
-  /** Throws `BAD_REQUEST` for an invalid request. A refused ticket is the reply `null`. */
-  answer(request: Json, context: ServedCall): Promise<Json> {
-    const { op, service, socket, key, resends, mailbox } = isJsonObject(request)
-      ? request
-      : {} as Record<string, Json>;
-    if (op === "collect") {
-      const ticket = this.#tickets.get(key);
-      const isOwn = ticket?.terms.principal === context.principal &&
-        ticket?.terms.service === service;
-      if (ticket === undefined || !isOwn) throw outcomeLost();
-      return ticket.collect(context);
-    }
-    if (
-      op === "ticket" && typeof service === "string" && typeof socket === "string" &&
-      SOCKET.test(socket)
-    ) {
-      return this.#grant({
-        service,
-        socket,
-        resends: resends === true,
-        wantsMailbox: mailbox === true,
-      }, context);
-    }
-    const expected = '"ticket" with a "socket", or "collect" with a "key"';
-    throw new ClusterError(
-      "BAD_REQUEST",
-      `"muster.direct" needs a "service", and the "op" ${expected}`,
-    );
+  /** A refused ticket is the reply `null`. */
+  answer(request: DirectRequest, context: ServedCall): Promise<Json> {
+    if (request.op === "ticket") return this.#grant(request, context);
+    const ticket = this.#tickets.get(request.key);
+    const isOwn = ticket?.terms.principal === context.principal &&
+      ticket?.terms.service === request.service;
+    if (ticket === undefined || !isOwn) throw outcomeLost();
+    return ticket.collect(context);
   }
 
   /** Waits for a leaving node's tickets to end, while their clients can still collect here. */
@@ -106,14 +69,21 @@ export class DirectPath {
     for (const ticket of this.#tickets.values()) ticket.abandon();
   }
 
-  async #grant(request: TicketRequest, context: ServedCall): Promise<Json> {
-    const { service, socket, resends, wantsMailbox } = request;
+  async #grant(request: DirectRequest & { op: "ticket" }, context: ServedCall): Promise<Json> {
+    const { service, socket } = request;
     const { connection, principal, client: inbox } = context;
     const program = this.#programOf(service);
     const counts = program && this.#registry.counted().find(([name]) => name === service)?.[1];
     if (!connection || !program || !counts || !this.#admits(connection)) return null;
-    const terms = { service, connection, principal, inbox, counts, resends };
-    const grant = this.#chooseWorkers(program, terms, wantsMailbox);
+    const terms = {
+      service,
+      connection,
+      principal,
+      inbox,
+      counts,
+      resends: request.resends === true,
+    };
+    const grant = this.#chooseWorkers(program, terms, request.mailbox === true);
     if (grant === undefined || this.#roomFor(terms, program) < 1) return null;
     this.#grantsOf(program).push(grant);
     const issued = await Promise.all(grant.workers.map(async (worker, seat) => {

@@ -1,6 +1,5 @@
 import {
   ClusterError,
-  type Json,
   type Metric,
   type Millis,
   nearestOf,
@@ -28,6 +27,7 @@ import { runSwitch } from "./switch_driver.ts";
 import { leaving } from "../switching/mod.ts";
 import type { AcquireLock } from "./program_group.ts";
 import type { ProgramHost, RunningProgram } from "./running_program.ts";
+import type { ServingReply, ServingRequest } from "../system_services.ts";
 import { answerServing, type OperatedProgram, type OperatedPrograms } from "./serving_requests.ts";
 import { SharedServices } from "./shared_services.ts";
 import { Sites } from "./sites.ts";
@@ -124,7 +124,7 @@ export class Programs implements OperatedPrograms {
   }
 
   /** Serves `muster.serving`. Throws `BAD_REQUEST` for an invalid request. */
-  answer(request: Json): Promise<Json> {
+  answer(request: ServingRequest): Promise<ServingReply> {
     return answerServing(this, this.#host.logs, request);
   }
 

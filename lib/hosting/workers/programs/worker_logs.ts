@@ -15,7 +15,7 @@ import {
   WORKER_LINES_PER_SECOND,
   WORKER_LOG_LINES,
 } from "../limits.ts";
-import type { LogLine } from "../views.ts";
+import type { LinesRead, LogLine } from "../views.ts";
 
 const SECOND_MS = 1_000;
 
@@ -27,14 +27,6 @@ export interface LinesWanted {
   readonly after?: number | undefined;
   /** The most lines to return: the last ones, or the first ones if `after` is set. */
   readonly lines: number;
-}
-
-/** A page of log lines. */
-export interface LinesRead {
-  /** Oldest first. */
-  readonly lines: LogLine[];
-  /** The `after` for the next page. */
-  readonly next: number;
 }
 
 /** The lines of one slot's current process (`now`) and its previous one (`before`). */

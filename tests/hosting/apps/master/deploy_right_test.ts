@@ -7,11 +7,11 @@ import {
   type AppRequest,
   needsOfAppRequest,
 } from "../../../../lib/hosting/apps/protocol/mod.ts";
-import type { JsonObject, Need } from "../../../../lib/base/core/mod.ts";
+import type { Json, JsonObject, Need } from "../../../../lib/base/core/mod.ts";
 import { BUILT_IN_ROLES, RuleRights } from "../../../../lib/cluster/security/rules/mod.ts";
 import { accessFault } from "../../../../lib/base/transport/mod.ts";
 import { allowFault } from "../../../../lib/hosting/workers/configuration/values.ts";
-import { needsOfServing } from "../../../../lib/hosting/workers/serving_rights.ts";
+import { SERVING_SERVICE } from "../../../../lib/hosting/workers/mod.ts";
 import type { Run } from "../../../support/cli_harness.ts";
 import { DESK } from "../../../cli/simulated_machines.ts";
 import { assertRun, DAEMON, DeployWorld } from "../deploy_world.ts";
@@ -77,6 +77,8 @@ Deno.test("deploy:APP changes only its application, and no --join machine or pro
     assert(!allows(needs("shop", { application: {} })));
   }
   assertMatch(`${allowFault(["deploy:shop"])}`, /cannot have/);
+  const serving = SERVING_SERVICE.offer(() => ({ programs: [] }))[SERVING_SERVICE.name]!;
+  const needsOfServing = (request: JsonObject) => serving.needs!(request as Json);
   assert(allows(needsOfServing({ op: "stop", app: "shop", group: "shop/a" })));
   const unscoped: JsonObject[] = [
     { op: "logs" },

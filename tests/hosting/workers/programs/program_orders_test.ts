@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
+import type { ProgramOrder } from "../../../../lib/hosting/workers/programs/serving_requests.ts";
 import type { ClusterError, JsonObject } from "../../../../lib/base/core/mod.ts";
 import type { Lock } from "../../../../lib/cluster/state/mod.ts";
 import type { ServedProgram } from "../../../../lib/hosting/workers/program_options.ts";
@@ -15,7 +16,7 @@ async function running(name: string, options: object = {}) {
 
 /** The lines that a program has written, with their levels. */
 async function linesOf(machine: ProgramMachine, program: string): Promise<unknown[]> {
-  const { lines } = await machine.programs.answer({ op: "logs", program }) as unknown as {
+  const { lines } = await machine.programs.answer({ op: "logs", program }) as {
     lines: LogLine[];
   };
   return lines.map(({ text, level }) => level === undefined ? text : `${level}: ${text}`);
@@ -23,7 +24,7 @@ async function linesOf(machine: ProgramMachine, program: string): Promise<unknow
 
 Deno.test("a caller that has a program restarted, reloaded or stopped is answered when that is done", async () => {
   const { machine, program } = await running("web");
-  const table: [order: string, told: string[]][] = [
+  const table: [order: ProgramOrder, told: string[]][] = [
     ["restart", ["-web", "+web", "web is ready", "web was restarted on request"]],
     ["reload", ["+web", "web is ready", "-web", "web was reloaded on request"]],
     ["stop", ["-web", "web was stopped on request"]],

@@ -283,7 +283,7 @@ Deno.test("a program that ignores SIGTERM is killed after the grace period", asy
   assertEquals(machine.processes.count, 1);
   await machine.done(killing, 50);
   assertEquals(machine.processes.count, 0);
-  assertEquals((await machine.done(reading, 10) as { lines: Json[] }).lines, []);
+  assertEquals((await machine.done(reading, 10) as { lines: unknown[] }).lines, []);
   machine.take();
   await machine.pass(60_000);
   assertEquals(machine.take(), []);

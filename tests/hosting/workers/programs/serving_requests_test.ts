@@ -1,4 +1,4 @@
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertMatch } from "@std/assert";
 import { ClusterError, type Json } from "../../../../lib/base/core/mod.ts";
 import { LOG_ANSWER_LINES, LOG_WAIT_MS } from "../../../../lib/hosting/workers/limits.ts";
 import { WorkerLogs } from "../../../../lib/hosting/workers/programs/worker_logs.ts";
@@ -6,6 +6,7 @@ import {
   answerServing,
   type OperatedPrograms,
 } from "../../../../lib/hosting/workers/programs/serving_requests.ts";
+import { SERVING_SERVICE } from "../../../../lib/hosting/workers/mod.ts";
 import { failureOf } from "../../../support/local_cluster.ts";
 import { ManualClock } from "../../../support/manual_clock.ts";
 
@@ -31,8 +32,12 @@ function running(logs = {} as WorkerLogs) {
     views: () => Promise.resolve([...all.keys()]),
     groups: () => ["shop"],
   };
-  const ask = (request: Json) =>
-    answerServing(programs as unknown as OperatedPrograms, logs, request);
+  const ask = async (request: Json): Promise<unknown> =>
+    await answerServing(
+      programs as unknown as OperatedPrograms,
+      logs,
+      SERVING_SERVICE.parse(request),
+    );
   return { told, ask };
 }
 
@@ -74,7 +79,7 @@ Deno.test("the programs of a group start in order, and stop the other way round"
   for (const op of ["start", "stop"]) assertEquals(await ask({ op, group: "shop" }), { programs });
   assertEquals(told, ["start web", "start mail", "stop mail", "stop web"]);
   const { message } = await failureOf(ask({ op: "stop", group: "" }));
-  assertEquals(message, '"group" must be a group name');
+  assertMatch(message, /^"group" must be a string of 1 to/);
 });
 
 Deno.test("logs returns the lines of the requested program and worker, or waits for them", async () => {
@@ -103,12 +108,12 @@ Deno.test("logs enforces its limits, and waits only on request", async () => {
   const { ask } = running(new WorkerLogs(clock, () => {}));
   const none = { lines: [], next: 0 };
   for (const more of [{}, { lines: 0 }, { lines: LOG_ANSWER_LINES }, { waitMs: 0 }]) {
-    assertEquals<unknown>(await ask({ op: "logs", ...more }), none);
+    assertEquals(await ask({ op: "logs", ...more }), none);
   }
   assertEquals(clock.due, []);
   const waiting = ask({ op: "logs", waitMs: LOG_WAIT_MS });
   clock.advance(LOG_WAIT_MS);
-  assertEquals<unknown>(await waiting, none);
+  assertEquals(await waiting, none);
   const wrong = [{ lines: LOG_ANSWER_LINES + 1 }, { waitMs: LOG_WAIT_MS + 1 }, { after: -1 }];
   for (const more of wrong) {
     assertEquals((await failureOf(ask({ op: "logs", ...more }))).code, "BAD_REQUEST");

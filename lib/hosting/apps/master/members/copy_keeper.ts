@@ -8,6 +8,8 @@
  * first copy has become the primary, and `epoch` is a number that grows with each new copy.
  */
 import { messageOf, type Metric, type Millis, type NodeId } from "../../../../base/core/mod.ts";
+import type { Send } from "../../../../base/core/shapes/mod.ts";
+import { SERVING_SERVICE } from "../../../workers/mod.ts";
 import type { NodeContext } from "../../../../base/part/mod.ts";
 import {
   type CopiedVolume,
@@ -273,9 +275,11 @@ export class CopyKeeper {
     if (clock.now() < (this.#nextSwitchoverAt.get(live.name) ?? 0)) return;
     this.#nextSwitchoverAt.set(live.name, clock.now() + COPY_FAILOVER_MS);
     const program = programsOf(live).find(({ plan }) => plan.tcp?.primary)?.plan.name;
-    const body = { op: "restart", program: `${live.name}/${program}` };
-    const call = { service: "muster.serving", body, timeoutMs: COPY_FAILOVER_MS };
+    const send: Send = (service, body) =>
+      rpc.client.call(toRestart.member.id, { service, body, timeoutMs: COPY_FAILOVER_MS });
     // An error is ignored: if the reports still show this primary, a later step tries again.
-    rpc.client.call(toRestart.member.id, call).catch(() => {});
+    SERVING_SERVICE.call({ op: "restart", program: `${live.name}/${program}` }, send).catch(
+      () => {},
+    );
   }
 }

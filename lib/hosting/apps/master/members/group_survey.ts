@@ -10,7 +10,7 @@ import {
 } from "../../../../base/core/mod.ts";
 import type { MemberCalls } from "../../../../base/rpc/mod.ts";
 import { readPrograms } from "../../../../base/wire/mod.ts";
-import type { LogLine, ServingRequest } from "../../../workers/mod.ts";
+import { type LogLine, SERVING_SERVICE, type ServingRequest } from "../../../workers/mod.ts";
 import { GROUP_SURVEY_MS, OUTPUT_LINE_CHARACTERS, OUTPUT_LINES } from "../../limits.ts";
 import type { GroupedProgram } from "../../rollout/mod.ts";
 
@@ -28,7 +28,11 @@ export async function surveyGroups(
     const ask = async (request: ServingRequest) => {
       const timeoutMs = Math.ceil(endAt - clock.now());
       if (timeoutMs <= 0) throw new ClusterError("TIMEOUT", "The survey has ended");
-      return await calls.call(id, { service: "muster.serving", body: request as Json, timeoutMs });
+      return await calls.call(id, {
+        service: SERVING_SERVICE.name,
+        body: request as Json,
+        timeoutMs,
+      });
     };
     const views = readPrograms(await readListing("programs", (page) => ask({ op: "ps", ...page })))
       .filter((view) => view.app === app && view.group !== null);

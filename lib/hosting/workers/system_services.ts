@@ -1,0 +1,138 @@
+/** Declares `muster.serving`, for operators, and `muster.direct`, for calls that skip the node. */
+import {
+  ClusterError,
+  type Json,
+  type Need,
+  OPERATE_NEEDS,
+  SERVICE_NAME_CHARACTERS,
+} from "../../base/core/mod.ts";
+import {
+  integer,
+  matching,
+  nonEmptyString,
+  openObject,
+  reply,
+  type RequestOf,
+  tableService,
+  unchecked,
+} from "../../base/core/shapes/mod.ts";
+import type { ProgramView } from "../../base/wire/mod.ts";
+import { LOG_ANSWER_LINES, LOG_WAIT_MS } from "./limits.ts";
+import type { Programs } from "./programs/mod.ts";
+import type { GroupView, LinesRead } from "./views.ts";
+
+/** The fields with which a request names what it acts on. */
+interface Target {
+  readonly op?: string;
+  /** Limits it to one application, so that the right to deploy that is enough. */
+  readonly app?: unknown;
+  readonly program?: string;
+  readonly group?: string;
+}
+
+/** What a request acts on, if its `app` limits it to one application. */
+interface Scope {
+  readonly app: string;
+  readonly name: string;
+  readonly isGroup: boolean;
+}
+
+const name = nonEmptyString(SERVICE_NAME_CHARACTERS);
+const target = { app: unchecked(), program: name, group: name };
+/** Logs may contain anything, so only `ps` is open to viewers. */
+const operate = [{ description: "`operate`, or `deploy` for its `app`", needs: needsToOperate }];
+
+/** For one program, or for those of a group in their order. The reply comes when it is done. */
+const order = {
+  request: openObject({}, target),
+  reply: reply<{ program: ProgramView } | { programs: ProgramView[] }>(),
+  rights: operate,
+};
+
+/** Lists and controls the programs of one member. */
+export const SERVING_SERVICE = tableService("muster.serving", { from: "anyone" }, {
+  /** With a string in `after`, it is read in pages. */
+  ps: {
+    request: openObject({}, { after: unchecked() }),
+    reply: reply<{ programs: ProgramView[]; groups: GroupView[]; next?: string }>(),
+    rights: ["see"],
+  },
+  /** The lines after `after`, or the last `lines`. It waits up to `waitMs` for one. */
+  logs: {
+    request: openObject({}, {
+      ...target,
+      worker: integer(1),
+      after: integer(0),
+      lines: integer(0, LOG_ANSWER_LINES),
+      waitMs: integer(0, LOG_WAIT_MS),
+    }),
+    reply: reply<LinesRead>(),
+    rights: operate,
+  },
+  start: order,
+  stop: order,
+  restart: order,
+  reload: order,
+  /** `workers` is a number, `"MIN..MAX"` or `[MIN, MAX]`, which the lazily loaded code checks. */
+  scale: {
+    request: openObject({}, { ...target, workers: unchecked() }),
+    reply: reply<{ program: ProgramView }>(),
+    rights: operate,
+  },
+});
+
+/** A request to {@linkcode SERVING_SERVICE}. */
+export type ServingRequest = RequestOf<typeof SERVING_SERVICE>;
+
+/** Its reply. */
+export type ServingReply = Awaited<ReturnType<typeof SERVING_SERVICE.call>>;
+
+/** A client must not be able to point a worker at another program's socket. */
+const socket = matching('"muster-" and 32 hexadecimal digits', /^muster-[\da-f]{32}$/);
+const callService = [{
+  description: "`call` for its `service`",
+  needs: ({ service }: { service: string }): Need[] => [{ action: "call", name: service }],
+}];
+
+/** Grants tickets for the direct path: see `docs/reference/direct-calls.md`. */
+export const DIRECT_SERVICE = tableService("muster.direct", { from: "anyone" }, {
+  /** A refused ticket is the reply `null`. Only `true` turns an option on. */
+  ticket: {
+    request: openObject({ service: name, socket }, { resends: unchecked(), mailbox: unchecked() }),
+    reply: reply<Json>(),
+    rights: callService,
+  },
+  /** Returns the outcome of the call that a ticket had when it ended. */
+  collect: {
+    request: openObject({ service: name }, { key: unchecked() }),
+    reply: reply<Json>(),
+    rights: callService,
+  },
+});
+
+/** A request to {@linkcode DIRECT_SERVICE}. */
+export type DirectRequest = RequestOf<typeof DIRECT_SERVICE>;
+
+function needsToOperate(request: Target): readonly Need[] {
+  const scope = scopeOf(request);
+  return scope ? [{ action: "operate", or: { action: "deploy", name: scope.app } }] : OPERATE_NEEDS;
+}
+
+/** Throws unless the programs are those of the request's `app`: any name may have a slash. */
+export function checkScope(programs: Pick<Programs, "find" | "findGroup">, request: Target): void {
+  const scope = scopeOf(request);
+  if (scope === undefined) return;
+  const { app, name, isGroup } = scope;
+  const found = isGroup ? programs.findGroup(name) : [programs.find(name)];
+  if (found.every((program) => program.view().app === app)) return;
+  throw new ClusterError("FORBIDDEN", `"${name}" is not part of the application ${app}`);
+}
+
+/** The name must show the application too, so that a deploy token cannot probe others' names. */
+function scopeOf({ op, app, program, group }: Target): Scope | undefined {
+  const isGroup = group !== undefined;
+  if (op === "ps" || (isGroup && (program !== undefined || op === "logs"))) return undefined;
+  const name = group ?? program;
+  const isScoped = typeof app === "string" && name?.startsWith(`${app}/`);
+  return isScoped && name ? { app, name, isGroup } : undefined;
+}
