@@ -1,4 +1,6 @@
 import { ClusterError, formatAge } from "../../../base/core/mod.ts";
+import { compare } from "../../../base/std/semver/compare.ts";
+import { parse } from "../../../base/std/semver/parse.ts";
 import type { Host } from "./host.ts";
 import { BUILD_MEBIBYTES, MACHINE_CLOCK_SKEW_MS } from "./limits.ts";
 
@@ -79,17 +81,15 @@ export function unitProblems(host: Host): string[] {
 
 /** Orders two versions, ignoring pre-release suffixes. */
 export function compareVersions(a: string, b: string): number {
-  const left = numbersOf(a);
-  const right = numbersOf(b);
-  return left[0] - right[0] || left[1] - right[1] || left[2] - right[2];
+  return compare(releaseOf(a), releaseOf(b));
 }
 
 /** Why a node of `version` cannot run beside these members: only consecutive versions can. */
 export function versionProblems(version: string, members: ReadonlyMap<string, string>): string[] {
   return [...members].flatMap(([name, running]) => {
     const [older = "", newer = ""] = [version, running].sort(compareVersions);
-    const [major, minor] = numbersOf(older);
-    const [nextMajor, nextMinor] = numbersOf(newer);
+    const { major, minor } = releaseOf(older);
+    const { major: nextMajor, minor: nextMinor } = releaseOf(newer);
     const follows = nextMajor === major
       ? nextMinor <= minor + 1
       : nextMajor === major + 1 && !nextMinor;
@@ -101,7 +101,7 @@ export function versionProblems(version: string, members: ReadonlyMap<string, st
   });
 }
 
-function numbersOf(version: string): [number, number, number] {
-  const [major = 0, minor = 0, patch = 0] = version.split(".").map((part) => parseInt(part));
-  return [major, minor, patch];
+/** A build ID has a hash as its suffix, which must not count as a pre-release. */
+function releaseOf(version: string): ReturnType<typeof parse> {
+  return parse(/^\d+\.\d+\.\d+/.exec(version)?.[0] ?? "0.0.0");
 }
