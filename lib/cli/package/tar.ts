@@ -1,11 +1,12 @@
 import { Buffer } from "node:buffer";
 import { gunzipSync, gzipSync } from "node:zlib";
+import { Header, Parser } from "npm:tar@8.2.9/core";
 import { ClusterError, invariant } from "../../base/core/mod.ts";
 import { UNPACKED_BYTES } from "./limits.ts";
 
 const BLOCK = 512;
 /** A fixed time makes archives reproducible. GNU tar warns about zero. */
-const MODIFIED = Date.UTC(2000, 0) / 1_000;
+const MODIFIED = new Date(Date.UTC(2000, 0));
 
 /** Writes a reproducible, gzipped ustar archive that root owns and everyone can read. */
 export function packTar(
@@ -21,27 +22,25 @@ export function packTar(
       directories.add(directory);
     }
     blocks.push(header(path, isExecutable(path) ? 0o755 : 0o644, bytes.length));
-    blocks.push(bytes, new Uint8Array(padded(bytes.length) - bytes.length));
+    blocks.push(bytes, padding(bytes.length));
   }
   return gzipSync(Buffer.concat([...blocks, new Uint8Array(2 * BLOCK)]));
 }
 
 /**
- * Reads the regular files of a gzipped archive. Paths over 100 bytes are not restored.
+ * Reads the regular files of a gzipped archive.
  *
  * @throws {Error} if it is damaged or too large.
  */
 export function unpackTar(archive: Uint8Array): Map<string, Uint8Array> {
+  const parser = new Parser({ strict: true });
   const tar = gunzipSync(archive, { maxOutputLength: UNPACKED_BYTES });
+  parser.push(tar);
+  parser.end();
   const files = new Map<string, Uint8Array>();
-  for (let at = 0; tar[at] !== 0;) {
-    const field = (offset: number, length: number) =>
-      tar.toString("utf8", at + offset, at + offset + length).split("\0")[0] as string;
-    const start = at + BLOCK;
-    const size = parseInt(field(124, 12), 8);
-    if (!(size >= 0 && start + size <= tar.length)) throw new Error("the archive is damaged");
-    if (field(156, 1) === "0") files.set(field(0, 100), tar.subarray(start, start + size));
-    at = start + padded(size);
+  for (let event = parser.next(); event !== undefined; event = parser.next()) {
+    if (event.type !== "entry" || event.entry.type !== "File") continue;
+    files.set(event.entry.path, tar.subarray(parser.offset, parser.offset + event.entry.size));
   }
   return files;
 }
@@ -58,28 +57,20 @@ export async function* streamTar(
       yield bytes;
     }
     if (readBytes !== size) throw new ClusterError("FAILED", `${name} changed while it was read`);
-    yield new Uint8Array(padded(size) - size);
+    yield padding(size);
   }
   yield new Uint8Array(2 * BLOCK);
 }
 
-function padded(size: number): number {
-  return Math.ceil(size / BLOCK) * BLOCK;
+function padding(size: number): Uint8Array {
+  return new Uint8Array((BLOCK - size % BLOCK) % BLOCK);
 }
 
 function header(path: string, mode: number, size: number): Uint8Array {
-  invariant(Buffer.byteLength(path) <= 100, "a path fits in a tar header");
-  const octal = (value: number, digits: number) => `${value.toString(8).padStart(digits, "0")}\0`;
-  const block = Buffer.alloc(BLOCK);
-  block.write(path);
-  block.write(octal(mode, 7) + octal(0, 7).repeat(2), 100);
-  // From 8 GiB on, GNU tar's binary form is needed.
-  if (size < 8 ** 11) block.write(octal(size, 11), 124);
-  else block.fill(0x80, 124, 125).writeBigUInt64BE(BigInt(size), 128);
-  block.write(octal(MODIFIED, 11), 136);
-  // The checksum counts its own field as spaces.
-  block.write(" ".repeat(8) + (path.endsWith("/") ? "5" : "0"), 148);
-  block.write("ustar\x0000", 257);
-  block.write(octal(block.reduce((sum, byte) => sum + byte, 0), 6), 148);
+  // The previous release reads only the name field, and `Header` would split a longer path.
+  invariant(Buffer.byteLength(path) < 100, "a path fits in a tar header");
+  const type = path.endsWith("/") ? "Directory" : "File";
+  const block = new Uint8Array(BLOCK);
+  new Header({ path, type, mode, size, uid: 0, gid: 0, mtime: MODIFIED }).encode(block);
   return block;
 }

@@ -16,9 +16,9 @@ export const PULL_SILENCE_MS = 90_000;
 export const PULL_MS = 3_600_000;
 /** Characters of skopeo's own error that a message quotes: a registry may send a whole page. */
 export const SKOPEO_ERROR_CHARACTERS = 400;
-/** Entries of an archive: `docker save` writes up to four for each layer and platform. */
-export const ARCHIVE_ENTRIES = 8_192;
-/** Bytes of an extended tar header, above which it is ignored: its path has about 80 bytes. */
+/** Blocks of an archive's headers: `docker save` writes up to four per layer and platform. */
+export const ARCHIVE_HEADER_BLOCKS = 8_192;
+/** Bytes of an extended tar header: its path has about 80 bytes. */
 export const ARCHIVE_HEADER_BYTES = 65_536;
 /** Bytes of an archive that are read at once: enough to amortize opening the file for each read. */
 export const ARCHIVE_READ_BYTES = 1_048_576;

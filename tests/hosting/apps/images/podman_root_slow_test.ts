@@ -11,7 +11,7 @@ import { linesOf, unpackerIn } from "../../../support/unpacker.ts";
 
 const STACKS = Number(Deno.env.get("MUSTER_TEST_STACKS") ?? 100);
 const LAYERS = [0, 1, 2, 3];
-/** Few file names, so that layers collide. The last needs a pax header, and is not UTF-8. */
+/** Few file names, so that layers collide. The last needs an extended header, and is not UTF-8. */
 const NAMES = ["a", "b c", "\xc3\xa9\xff".repeat(35)];
 /** What a layer has at a path. A whiteout deletes that path from the layers below. */
 const KINDS = ["absent", "file", "symlink", "hardlink", "fifo", "whiteout"] as const;

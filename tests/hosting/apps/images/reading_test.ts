@@ -12,6 +12,10 @@ import {
   findManifest,
   hashIn,
 } from "../../../../lib/hosting/apps/images/documents.ts";
+import {
+  ARCHIVE_HEADER_BLOCKS,
+  ARCHIVE_HEADER_BYTES,
+} from "../../../../lib/hosting/apps/images/limits.ts";
 import { type ArchivedImage, openArchive } from "../../../../lib/hosting/apps/images/mod.ts";
 import { parseLogin } from "../../../../lib/hosting/apps/images/skopeo.ts";
 import { checkRequestedImages } from "../../../../lib/hosting/apps/master/requests/release_image.ts";
@@ -189,6 +193,17 @@ Deno.test("a layer in a `docker save` archive may be a symbolic link, or compres
   const contents = await Promise.all(image.layers.map(([hash]) => concatenated(read(hash)!)));
   assertEquals(contents.map(digestOf), [LAYER, LAYER, gzipped].map(digestOf));
   await assertRejects(() => open(LAYER), ClusterError, "not docker export");
+});
+
+Deno.test("an archive is refused at a header that is too large, or one too many", async () => {
+  const image = ociArchive({ layers: [LAYER], architecture: "amd64" });
+  const after = (entries: { path: string }[]) =>
+    open(Buffer.concat([layer(entries).subarray(0, -1_024), image]));
+  await after([{ path: "a".repeat(ARCHIVE_HEADER_BYTES - 1) }]);
+  const long = [{ path: "a".repeat(ARCHIVE_HEADER_BYTES) }];
+  await assertRejects(() => after(long), ClusterError, "is damaged");
+  const many = Array(ARCHIVE_HEADER_BLOCKS).fill({ path: "a" });
+  await assertRejects(() => after(many), ClusterError, "not docker export");
 });
 
 Deno.test("a damaged archive is refused, or gives the same image", async () => {

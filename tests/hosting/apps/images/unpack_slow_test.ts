@@ -106,6 +106,8 @@ Deno.test(
 test("each format of GNU tar is read", async (unpack, top) => {
   const deep = `${"d".repeat(90)}/${"e".repeat(50)}`;
   await linesOf(top, `mkdir -p in/${deep}; seq 9999 > in/${deep}/é; ln -s missing in/link`);
+  // These names are not UTF-8.
+  await linesOf(top, `cd in; a=$(printf 'caf\\351'); touch $a ${deep}/$a; ln -s $a to-$a`);
   for (const format of ["ustar", "gnu", "pax"]) {
     await linesOf(top, `tar -czf in.tar --format ${format} -C in .; ln -s ${deep} in/${format}`);
     await unpack(format, Deno.readFileSync(`${top}/in.tar`));
@@ -234,7 +236,10 @@ Deno.test("for any layer, tar writes only into directories that it has created",
 });
 
 Deno.test("a damaged archive is read or refused as invalid, with no other error", async () => {
-  const tar = layer([{ path: "a".repeat(101), link: "b".repeat(101) }]);
+  const tar = layer([
+    { path: "a/", attributes: { "user.a": "y" } },
+    { path: "a".repeat(101), link: "b".repeat(101) },
+  ]);
   // The extended header's first record starts at byte 512, and gets extra attention.
   const place = fc.oneof(fc.nat(tar.length - 1), fc.integer({ min: 512, max: 522 }));
   await fc.assert(

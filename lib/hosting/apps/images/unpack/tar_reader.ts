@@ -1,15 +1,19 @@
 /**
- * A streaming parser for untrusted tar archives, such as image layers. The numeric offsets and
- * lengths in this file are those of the fields of a POSIX ustar header.
+ * Reads an untrusted tar archive, such as an image layer, as a stream and within limits.
+ *
+ * The `tar` package decodes and checks each header. Its `Parser` is not used, because it replaces
+ * the bytes of a name that are not UTF-8, and refuses some layers that container runtimes accept,
+ * such as one with a size on a link. So names are read here, at their offsets in a ustar header.
  */
 import type { Buffer } from "node:buffer";
+import { Header } from "npm:tar@8.2.9/core";
 import { ByteReader } from "./byte_reader.ts";
 import { TAR_ALL_EXTENSION_BYTES, TAR_EXTENSION_BYTES, TAR_EXTENSIONS } from "./limits.ts";
 
 /** Bytes of a header. Contents are padded to a multiple of this. */
 export const BLOCK = 512;
 /** The kinds of entries, indexed by a header's numeric type flag. */
-export const KINDS: readonly TarKind[] = [
+const KINDS: readonly TarKind[] = [
   "file",
   "hardlink",
   "symlink",
@@ -94,11 +98,6 @@ export function padded(size: number): number {
   return Math.ceil(size / BLOCK) * BLOCK;
 }
 
-/** The sum of a header's bytes, with the checksum's own field counted as spaces. */
-export function checksumOf(block: Uint8Array): number {
-  return block.reduce((sum, byte, at) => sum + (at >= 148 && at < 156 ? 32 : byte), 0);
-}
-
 /** Reads the next header, with the extensions that precede it. */
 async function readHeader(
   reader: ByteReader,
@@ -109,13 +108,12 @@ async function readHeader(
     const block = await reader.read(BLOCK);
     if (block.every((byte) => byte === 0)) return undefined;
     if (block.length < BLOCK) throw damaged("it is cut short");
-    if (numberAt(block, 148, 8) !== checksumOf(block)) throw damaged("a checksum is wrong");
+    const header = decodeBlock(block);
     const flag = textAt(block, 156, 1);
-    if (!EXTENSION_FLAGS.includes(flag)) return parseHeader(block, flag, records);
+    if (!EXTENSION_FLAGS.includes(flag)) return describe(header, block, flag, records);
 
-    const size = numberAt(block, 124, 12);
-    // The negated comparison also rejects `NaN`.
-    if (!(size <= TAR_EXTENSION_BYTES)) throw damaged("an extended header is too large");
+    const { size = Infinity } = header;
+    if (size > TAR_EXTENSION_BYTES) throw damaged("an extended header is too large");
     budget.extensionBytes -= size;
     if (count > TAR_EXTENSIONS || budget.extensionBytes < 0) {
       throw damaged("it has too many extended headers");
@@ -128,23 +126,39 @@ async function readHeader(
   }
 }
 
-function parseHeader(block: Buffer, flag: string, records: Map<string, string>): TarHeader {
+function decodeBlock(block: Buffer): Header {
+  let header: Header;
+  try {
+    header = new Header(block);
+  } catch {
+    throw damaged("a number is invalid");
+  }
+  if (!header.cksumValid) throw damaged("a checksum is wrong");
+  return header;
+}
+
+function describe(
+  header: Header,
+  block: Buffer,
+  flag: string,
+  records: Map<string, string>,
+): TarHeader {
   const prefix = textAt(block, 257, 6) === "ustar" ? textAt(block, 345, 155) : "";
   const path = records.get("path") ?? (prefix && `${prefix}/`) + textAt(block, 0, 100);
   if (flag === "S") throw sparseFile();
   const kind = flag === "" && path.endsWith("/") ? "directory" : KINDS[Number(flag)];
   if (kind === undefined) throw damaged(`an entry has the unknown type ${JSON.stringify(flag)}`);
-  const size = kind === "file" ? Number(records.get("size") ?? numberAt(block, 124, 12)) : 0;
+  const size = kind === "file" ? Number(records.get("size") ?? header.size) : 0;
   if (!Number.isSafeInteger(size) || size < 0) throw damaged("a size is invalid");
   return {
     path,
     kind,
     link: records.get("linkpath") ?? textAt(block, 157, 100),
     size,
-    mode: numberAt(block, 100, 8) & 0o7777,
-    uid: Number(records.get("uid") ?? numberAt(block, 108, 8)) >>> 0,
-    gid: Number(records.get("gid") ?? numberAt(block, 116, 8)) >>> 0,
-    modifiedAt: Number(records.get("mtime") ?? numberAt(block, 136, 12)) >>> 0,
+    mode: (header.mode ?? 0) & 0o7777,
+    uid: Number(records.get("uid") ?? header.uid) >>> 0,
+    gid: Number(records.get("gid") ?? header.gid) >>> 0,
+    modifiedAt: Number(records.get("mtime") ?? Math.max(0, Number(header.mtime) / 1_000)) >>> 0,
   };
 }
 
@@ -165,12 +179,6 @@ function textAt(block: Buffer, offset: number, length: number): string {
   const field = block.subarray(offset, offset + length);
   const end = field.indexOf(0);
   return field.toString("latin1", 0, end < 0 ? field.length : end);
-}
-
-/** A number in octal or in GNU's base 256; `NaN` if it is neither, or negative. */
-function numberAt(block: Buffer, offset: number, length: number): number {
-  if (block[offset] !== 0x80) return Number(`0o0${textAt(block, offset, length).trim()}`);
-  return block.subarray(offset + 1, offset + length).reduce((sum, byte) => sum * 256 + byte, 0);
 }
 
 function damaged(why: string): Error {

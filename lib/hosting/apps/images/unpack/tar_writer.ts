@@ -1,12 +1,19 @@
-/**
- * Encodes the parts of a tar archive, with which a checked image layer is passed on to `tar`. The
- * numeric offsets and lengths in this file are those of the fields of a POSIX ustar header.
- */
+/** Encodes the parts of a tar archive, with which a checked image layer is passed on to `tar`. */
 import { Buffer } from "node:buffer";
-import { BLOCK, checksumOf, KINDS, padded, type TarHeader } from "./tar_reader.ts";
+import { Header, type HeaderData } from "npm:tar@8.2.9/core";
+import { BLOCK, padded, type TarHeader } from "./tar_reader.ts";
 
-/** Bytes of the fields for a path and for a link's target. */
-const NAME_FIELD = 100;
+/** A name that `Header` writes unchanged. It would encode others as UTF-8, or split them. */
+const SHORT_NAME = /^\p{ASCII}{0,99}$/u;
+const TYPES = {
+  file: "File",
+  hardlink: "Link",
+  symlink: "SymbolicLink",
+  character: "CharacterDevice",
+  block: "BlockDevice",
+  directory: "Directory",
+  fifo: "FIFO",
+} as const;
 
 /** A header to write. Devices get the number 0:0, which overlayfs reads as a deleted file. */
 export interface WrittenHeader extends TarHeader {
@@ -14,18 +21,29 @@ export interface WrittenHeader extends TarHeader {
   readonly attributes?: Readonly<Record<string, string>>;
 }
 
-/** Encodes a header in the pax format. */
+/** Encodes a header, after the extended headers that it needs. */
 export function encodeHeader(header: WrittenHeader): Uint8Array {
-  const { path, link, kind, attributes = {} } = header;
+  const { path, link, kind, size, mode, uid, gid, modifiedAt, attributes = {} } = header;
+  const blocks: Uint8Array[] = [];
+  function extend(type: NonNullable<HeaderData["type"]>, text: string): void {
+    const body = Buffer.from(text, "latin1");
+    blocks.push(encodeBlock({ path: "-", type, size: body.length }), body, padding(body.length));
+  }
+  function shorten(name: string, type: NonNullable<HeaderData["type"]>): string {
+    if (SHORT_NAME.test(name)) return name;
+    extend(type, `${name}\0`);
+    return "-";
+  }
+  const names = {
+    path: shorten(path, "NextFileHasLongPath"),
+    linkpath: shorten(link, "NextFileHasLongLinkpath"),
+  };
   const records = Object.entries(attributes)
     .map(([name, value]) => paxRecord(`SCHILY.xattr.${name}`, value));
-  if (path.length > NAME_FIELD) records.push(paxRecord("path", path));
-  if (link.length > NAME_FIELD) records.push(paxRecord("linkpath", link));
-  const block = encodeBlock(header, String(KINDS.indexOf(kind)));
-  if (records.length === 0) return block;
-  const extension = Buffer.from(records.join(""), "latin1");
-  const size = extension.length;
-  return Buffer.concat([encodeBlock({ ...header, size }, "x"), extension, padding(size), block]);
+  if (records.length > 0) extend("ExtendedHeader", records.join(""));
+  const mtime = new Date(modifiedAt * 1_000);
+  blocks.push(encodeBlock({ ...names, type: TYPES[kind], size, mode, uid, gid, mtime }));
+  return Buffer.concat(blocks);
 }
 
 /** The zeros that pad contents of `size` bytes to a whole block. */
@@ -45,23 +63,8 @@ function paxRecord(key: string, value: string): string {
   return `${rest.length + String(estimate).length}${rest}`;
 }
 
-function encodeBlock(header: TarHeader, flag: string): Uint8Array {
-  const block = Buffer.alloc(BLOCK);
-  function writeNumber(value: number, offset: number, length: number): void {
-    const octal = value.toString(8).padStart(length - 1, "0");
-    // A number that is too large for octal is written in GNU's base 256, which starts with 0x80.
-    if (octal.length < length) block.write(octal, offset);
-    else block.write(`80${value.toString(16).padStart(2 * length - 2, "0")}`, offset, "hex");
-  }
-  block.write(header.path, 0, NAME_FIELD, "latin1");
-  writeNumber(header.mode, 100, 8);
-  writeNumber(header.uid, 108, 8);
-  writeNumber(header.gid, 116, 8);
-  writeNumber(header.size, 124, 12);
-  writeNumber(header.modifiedAt, 136, 12);
-  block.write(flag, 156);
-  block.write(header.link, 157, NAME_FIELD, "latin1");
-  block.write("ustar\x0000", 257);
-  writeNumber(checksumOf(block), 148, 8);
+function encodeBlock(data: HeaderData): Uint8Array {
+  const block = new Uint8Array(BLOCK);
+  new Header({ mode: 0, uid: 0, gid: 0, mtime: new Date(0), ...data }).encode(block);
   return block;
 }
