@@ -7,7 +7,6 @@ import {
   failoverText,
   keptRoundsOf,
   type MemberProgress,
-  type PreviousCopyView,
   type ReleaseView,
   returnedCopyOf,
   type RolloutKind,
@@ -175,7 +174,7 @@ export function appsTable(
   const header = ["APP", "LIVE", "DEPLOYED", "CURRENT", "LAST ROLLOUT"];
   if (hasEnvironments) header.push("ENVIRONMENT");
   if (hasProjects) header.push("PROJECT");
-  const notes = apps.flatMap(({ name, notes, problems = [] }) =>
+  const notes = apps.flatMap(({ name, notes, problems }) =>
     [
       ...notes,
       ...problems.filter(({ kind }) => kind === "cron" || kind === "volume").map(({ message }) =>
@@ -249,26 +248,13 @@ function relationLines({ name, project, environment, siblings }: AppView): strin
   ];
 }
 
-/**
- * The copies that restores and moves have set aside. A 0.5.0 master reports only the newest copy on
- * each member, and without an ID.
- */
-export function previousCopiesOf(
-  { previousCopies, copies }: VolumeView,
-): readonly PreviousCopyView[] {
-  return previousCopies ??
-    copies.flatMap(({ member, previous: directory }) =>
-      directory === undefined ? [] : { member, id: "", bytes: null, directory }
-    );
-}
-
 /** One row for each copy of a volume, and then what is wrong. It is empty without volumes. */
 export function volumesText(volumes: readonly VolumeView[], paint: Paint): string {
   const rows = volumes.flatMap((volume) => {
-    const { app, name, path, copies, standby } = volume;
-    const previous = previousCopiesOf(volume).map((copy) => ({
+    const { app, name, path, copies, standby, previousCopies = [] } = volume;
+    const previous = previousCopies.map((copy) => ({
       ...copy,
-      state: `previous ${copy.id}`.trim(),
+      state: `previous ${copy.id}`,
     }));
     const cells = [...copies, ...previous].map(({ member, state, bytes, directory }) => {
       const size = bytes === null ? NOTHING : formatBytes(bytes);

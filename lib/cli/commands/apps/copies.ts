@@ -102,7 +102,7 @@ function isFailing(
 
 /** What is still expected to change, and for how long that is worth waiting. */
 function pendingCondition(
-  { placement = [] }: AppView,
+  { placement }: AppView,
   { wanted, copies }: ReplicationView,
   problem: string | undefined,
 ): Pending {

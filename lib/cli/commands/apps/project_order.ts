@@ -2,10 +2,9 @@
 import type { AppView } from "../../../hosting/apps/protocol/mod.ts";
 
 /** What the order depends on. */
-export type OrderedApp = Pick<
-  AppView,
-  "name" | "sites" | "ports" | "privatePorts" | "volumes" | "needs" | "serves"
->;
+export type OrderedApp =
+  & Pick<AppView, "name">
+  & Partial<Pick<AppView, "sites" | "ports" | "privatePorts" | "volumes" | "needs" | "serves">>;
 
 /** SQL Server, MySQL, NATS, PostgreSQL, AMQP, Redis, ClickHouse, Kafka, Elasticsearch, MongoDB. */
 const DATABASE_PORTS = [1433, 3306, 4222, 5432, 5672, 6379, 8123, 9092, 9200, 27017];

@@ -4,8 +4,8 @@ import type { FailureRisk, InstanceCount, MemberInstance, Tags } from "../placem
 export interface PlacementView extends InstanceCount {
   /** The tags that a member must have. */
   readonly on: Tags;
-  /** How long a worker must stay up for its start to count. Absent before 0.6.0. */
-  readonly minHealthyMs?: number | undefined;
+  /** How long a worker must stay up for its start to count. */
+  readonly minHealthyMs: number;
   /** The mode and the counts as a phrase. */
   readonly summary: string;
   /** Each member's part in it. Absent in `list`. */
@@ -30,7 +30,7 @@ export interface HostLossView {
   readonly advice: readonly string[];
 }
 
-/** How available an application is. A master older than 0.5.0 gives none of it. */
+/** How available an application is. */
 export interface AvailabilityView {
   /** The programs of the live release. */
   readonly placement: readonly PlacementView[];

@@ -129,8 +129,8 @@ export interface ReleaseView {
   readonly number: number;
   /** A `previous` release has been live, and can be rolled back to. A `failed` one never was. */
   readonly state: "live" | "previous" | "deploying" | "failed";
-  /** Whether `muster postgres` has deployed it. Absent if the master is older than 0.8.0. */
-  readonly kind?: "application" | "postgres";
+  /** Whether `muster postgres` has deployed it. */
+  readonly kind: "application" | "postgres";
   /** Who deployed it. */
   readonly by: Author;
   /** The message of the deploy, or an empty string. */
@@ -229,18 +229,18 @@ export interface AppProblem {
   readonly level: "bad" | "doubtful";
   /** One line, which quotes no output. */
   readonly message: string;
-  /** If it concerns a volume: its name, and the message without that. See `volumeOfProblem`. */
+  /** If it concerns a volume: its name, and the message without that. */
   readonly volume?: { readonly name: string; readonly message: string };
 }
 
-/** Whether a release is a database's. With a master before 0.8.0, only its message shows that. */
-export function isPostgresRelease({ kind, message }: ReleaseView): boolean {
-  return kind === undefined ? message.startsWith("muster postgres") : kind === "postgres";
+/** Whether a release is a database's. */
+export function isPostgresRelease({ kind }: ReleaseView): boolean {
+  return kind === "postgres";
 }
 
-/** The volume that a problem concerns. A master before 0.8.0 names it only in the message. */
-export function volumeOfProblem({ volume, message }: AppProblem): AppProblem["volume"] {
-  return volume ?? /^Volume (?<name>\S+): (?<message>.*)/s.exec(message)?.groups as typeof volume;
+/** The volume that a problem concerns. */
+export function volumeOfProblem({ volume }: AppProblem): AppProblem["volume"] {
+  return volume;
 }
 
 /** The start of an application's maintenance. */
@@ -250,7 +250,7 @@ export interface MaintenanceView {
 }
 
 /** An application. */
-export interface AppView extends Partial<AvailabilityView> {
+export interface AppView extends AvailabilityView {
   /** Its name. */
   readonly name: string;
   /** Its project, if it has one. */
@@ -263,8 +263,8 @@ export interface AppView extends Partial<AvailabilityView> {
   readonly live: number | null;
   /** Set while it is held after a restore. */
   readonly isHeld?: true;
-  /** Whether it has only ever had the cluster's one host. Older masters omit it. */
-  readonly awaitsHosts?: boolean;
+  /** Whether it has only ever had the cluster's one host. */
+  readonly awaitsHosts: boolean;
   /** The applications that start before it, by the last deploy of its Compose file. */
   readonly needs?: readonly string[];
   /** Set while a command on its project has paused it. */
@@ -293,16 +293,16 @@ export interface AppView extends Partial<AvailabilityView> {
   readonly notes: readonly string[];
   /** Likely mistakes in the live release's file; absent if there are none. */
   readonly warnings?: readonly string[];
-  /** The web programs of the live release. Absent if the master is older than 0.4.0. */
-  readonly sites?: readonly SiteView[];
+  /** The web programs of the live release. */
+  readonly sites: readonly SiteView[];
   /** The live release's host names; absent if it has none, and in `list`. */
   readonly names?: readonly NameView[];
   /** The live release's `ports` and published ports; absent if it has none. */
   readonly ports?: readonly PortView[];
   /** The live release's programs with `once`; absent if it has none. */
   readonly once?: readonly string[];
-  /** What needs attention, including the `notes`. Absent if the master is older than 0.4.0. */
-  readonly problems?: readonly AppProblem[];
+  /** What needs attention, including the `notes`. */
+  readonly problems: readonly AppProblem[];
 }
 
 /** All applications. */

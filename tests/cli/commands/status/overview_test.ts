@@ -23,7 +23,7 @@ const COPIES = HOSTS.map((name) => ({
   lagBytes: 0,
 }));
 const DATABASE = app("db", {
-  releases: [{ number: 4, message: "muster postgres" }],
+  releases: [{ number: 4, kind: "postgres" }],
   privatePorts: [{ program: "db/postgres", port: 5432 }],
   volumes: [{ name: "data", copies: [], replication: { wanted: 3, copies: COPIES, warnings: [] } }],
 });

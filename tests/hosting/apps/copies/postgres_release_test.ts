@@ -5,7 +5,6 @@ import {
   postgresUpdateNote,
   releaseKindOf,
 } from "../../../../lib/hosting/apps/config/mod.ts";
-import { isPostgresRelease, type ReleaseView } from "../../../../lib/hosting/apps/protocol/mod.ts";
 import { applicationOf } from "../../../../lib/hosting/postgres/mod.ts";
 
 const CURRENT = applicationOf({ name: "db", copies: 3, port: 15_432, on: {} });
@@ -32,11 +31,4 @@ Deno.test("no --message makes a release a database's, unless it has a database's
     const hasNote = postgresUpdateNote(release) !== undefined;
     assertEquals([releaseKindOf(release), hasNote], [kind, needsUpdate], release.message);
   }
-});
-
-Deno.test("a view's message counts only if an older master has sent no kind", () => {
-  const view = { message: POSTGRES_MESSAGE } as ReleaseView;
-  assertEquals(isPostgresRelease(view), true);
-  assertEquals(isPostgresRelease({ ...view, kind: "application" }), false);
-  assertEquals(isPostgresRelease({ ...view, kind: "postgres", message: "" }), true);
 });

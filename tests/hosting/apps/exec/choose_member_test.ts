@@ -41,7 +41,7 @@ function showAfterElection(): () => Promise<AppView> {
     const copies = [{ member: ada, role: "standby" }, { member: bob, ...state }];
     const view = {
       live: 1,
-      releases: [{ number: 1, message: "muster postgres 0.6.0" }],
+      releases: [{ number: 1, kind: "postgres" }],
       privatePorts: [{ port: 15432 }],
       members: [ada, bob],
       approved: [],

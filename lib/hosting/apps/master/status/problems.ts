@@ -22,7 +22,10 @@ const ROLLOUT_NAMES: Record<RolloutKind, string> = {
 /** What needs an operator's attention. */
 export function problemsOf(
   record: AppRecord,
-  { members, notes, cron = [], volumes = [], certificates = [], placement = [] }: AppView,
+  { members, notes, cron = [], volumes = [], certificates = [], placement }: Omit<
+    AppView,
+    "problems"
+  >,
 ): AppProblem[] {
   return [
     ...failedRollouts(record).map((rollout) => rolloutProblem(record, rollout)),

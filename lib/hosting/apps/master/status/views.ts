@@ -150,7 +150,7 @@ export function appView(
     .map(({ id, name }) => ({ id, name }));
   const serves = all.flatMap((other) => redirectOf(other) ?? [])
     .filter(({ target }) => appOfProgram(target) === name).map(({ program }) => program);
-  const view: AppView = {
+  const view: Omit<AppView, "problems"> = {
     name,
     ...record.project && { project: record.project },
     ...record.needs && { needs: record.needs },
@@ -191,7 +191,7 @@ export function pausedView(view: AppView, pause: Pause): AppView {
 
 /** One note takes the place of all that is wrong only because the application may not run. */
 function idleView(view: AppView, summary: string, message: string): AppView {
-  const { members, cron, placement = [], problems = [] } = view;
+  const { members, cron, placement, problems } = view;
   return {
     ...view,
     members: members.map((each) => each.state === "behind" ? { ...each, state: "current" } : each),
@@ -217,7 +217,7 @@ function idleView(view: AppView, summary: string, message: string): AppView {
 }
 
 /** Leaves out what would make a list of all applications grow quadratically. */
-export function listedView({ placement = [], names: _names, ...view }: AppView): AppView {
+export function listedView({ placement, names: _names, ...view }: AppView): AppView {
   return { ...view, placement: placement.map(({ members: _members, ...counts }) => counts) };
 }
 
