@@ -37,7 +37,7 @@ const IMAGE = {
 /** Opens an image archive that is in memory. */
 function open(bytes: Uint8Array): Promise<ArchivedImage> {
   const readAt = (_path: string, at: number, into: Uint8Array) =>
-    Promise.resolve(Buffer.from(bytes).copy(into, 0, at));
+    Promise.resolve(Buffer.from(bytes.subarray(at, at + into.length)).copy(into));
   return openArchive({ readAt }, { path: "", size: bytes.length }, IMAGE);
 }
 
