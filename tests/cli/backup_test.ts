@@ -78,7 +78,7 @@ Deno.test("a backup that was cut short or changed is refused, and no folder is m
       [lines.toSpliced(1, 1).join("\n"), "part 0"],
       [whole.slice(0, -20), "not a JSON object"],
       ["", "has no backup header"],
-      [whole.replace('"format":1', '"format":9'), "format is 9"],
+      [whole.replace('"format":2', '"format":9'), "format is 9"],
     ];
     for (const [text, says] of broken) {
       Deno.writeTextFileSync(file, text);

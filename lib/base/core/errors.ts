@@ -26,7 +26,7 @@ export const CODES = {
   OTHER_CLUSTER: false,
   /** The other side's cluster keeps its state or its queues elsewhere. */
   ENGINE_MISMATCH: false,
-  /** The state backend, or an older member, client or worker, lacks that feature. */
+  /** The state backend, or a client or worker, lacks that feature. */
   NOT_SUPPORTED: false,
   /** The name is another member's. */
   NAME_TAKEN: false,

@@ -85,7 +85,7 @@ export interface Welcome {
   cluster: ClusterId | undefined;
   /** The node that answers. */
   node: NodeIdentity;
-  /** The id of that node's process; `undefined` when an earlier version answers. */
+  /** The id of that node's process; `undefined` if it is malformed. */
   life: string | undefined;
   /** Whether that node reads arrays of messages. */
   batch: boolean;

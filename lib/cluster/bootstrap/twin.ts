@@ -26,7 +26,7 @@ export interface OwnLife {
 /**
  * Checks whether another process with this node's id runs at an address.
  *
- * @returns that process's `life`, `"unknown"` if it reports none, or `undefined` if there is none.
+ * @returns that process's `life`, or `undefined` if there is none.
  */
 export async function findTwin(
   ports: Pick<Ports, "network" | "clock">,
@@ -36,7 +36,7 @@ export async function findTwin(
 ): Promise<string | undefined> {
   const asked = await askAddress(ports, address, { timeoutMs });
   if (!("welcome" in asked)) return undefined;
-  const { node, life = "unknown" } = asked.welcome;
+  const { node, life } = asked.welcome;
   return node.id === own.id && life !== own.life ? life : undefined;
 }
 
@@ -111,7 +111,7 @@ export class TwinWatch {
     this.#isAsking = true;
     const life = await findTwin(this.#ports, parseAddress(address), this.#own, TWIN_MS);
     this.#isAsking = false;
-    const isLater = life !== undefined && (life === "unknown" || life < this.#own.life);
+    const isLater = life !== undefined && life < this.#own.life;
     if (isLater) return this.#found(runsElsewhere(address, this.#own.id));
     if (life === undefined || this.#consensus.leader !== undefined) {
       this.#replacedSince = undefined;

@@ -38,7 +38,7 @@ export const HOLD_CALL_MS = 2_000;
 /** Milliseconds between two such questions, and so the delay of recovery after `muster resume`. */
 export const HOLD_POLL_MS = 500;
 
-/** How often the master checks during an upgrade whether the cluster version can rise. */
+/** Milliseconds between the master's checks, during an upgrade, of whether the cluster version can rise. */
 export const VERSION_POLL_MS = 1_000;
-/** The timeout for asking the master for the cluster version: an election fits in it. */
+/** Milliseconds to ask the master for the cluster version: long enough for an election. */
 export const VERSION_CALL_MS = 3_000;

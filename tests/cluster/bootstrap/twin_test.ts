@@ -18,15 +18,14 @@ const [EARLIER, OWN, LATER] = [idOf(4), idOf(5), idOf(6)] as [string, string, st
 const WHERE = { host: "10.0.0.1", port: 8001 };
 
 /** A network in which that node listens everywhere, or nobody does. */
-function ports(listens?: { id: string; life?: string }): Ports {
+function ports(listens?: { id: string; life: string }): Ports {
   const dial: Ports["network"]["dial"] = (_, __, handler) => {
     queueMicrotask(() => {
       if (listens === undefined) return handler.failed({ kind: "refused", message: "nobody" });
       const link = new FakeLink();
       handler.connected(link);
       const node = { id: listens.id, name: "ada", address: "10.0.0.1:8001" };
-      const { life: _, ...welcome } = welcomeMessage(1, CLUSTER, node, listens.life ?? "");
-      link.receive(listens.life === undefined ? welcome : { ...welcome, life: listens.life });
+      link.receive(welcomeMessage(1, CLUSTER, node, listens.life));
     });
     return { cancel: () => {} };
   };
@@ -36,10 +35,9 @@ function ports(listens?: { id: string; life?: string }): Ports {
 const own = { id: SELF, life: OWN };
 
 Deno.test("a twin is this very node in another process, and nobody else", async () => {
-  const table: [listens: { id: string; life?: string } | undefined, found: string | undefined][] = [
+  const table: [listens: { id: string; life: string } | undefined, found: string | undefined][] = [
     [{ id: SELF, life: EARLIER }, EARLIER],
     [{ id: SELF, life: LATER }, LATER],
-    [{ id: SELF }, "unknown"],
     [{ id: SELF, life: OWN }, undefined],
     [{ id: OTHER, life: EARLIER }, undefined],
     [undefined, undefined],
@@ -51,13 +49,13 @@ Deno.test("a twin is this very node in another process, and nobody else", async 
 
 Deno.test("the later of two processes of one node stops, and says where the other is", async () => {
   for (
-    const [life, stops] of [[EARLIER, true], [undefined, true], [LATER, false], [
+    const [life, stops] of [[EARLIER, true], [LATER, false], [
       OWN,
       false,
     ]] as const
   ) {
     const found: ClusterError[] = [];
-    const listens = { id: SELF, ...(life === undefined ? {} : { life }) };
+    const listens = { id: SELF, life };
     const watch = new TwinWatch(
       ports(listens),
       own,

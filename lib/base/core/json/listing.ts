@@ -17,7 +17,7 @@ export function fitPage<Item>(items: readonly Item[]): Item[] {
 
 /**
  * Answers a request for a listing that may exceed a frame. With a string `after`, that is a page of
- * the items whose names follow it. Without, it is all of them: older clients read no further pages.
+ * the items whose names follow it. Without, it is all of them.
  */
 export function listing<Field extends string, Item>(
   field: Field,
@@ -33,7 +33,7 @@ export function listing<Field extends string, Item>(
   return { [field]: page, ...more } as Listing<Field, Item>;
 }
 
-/** Reads a whole listing: at once, as older members expect, or if that is too large, in pages. */
+/** Reads a whole listing: at once, or if that is too large, in pages. */
 export async function readListing<Reply>(
   field: string,
   ask: (page: { after?: string }) => Promise<Reply>,

@@ -20,8 +20,9 @@
  * ## To add a command
  *
  * If older nodes rejected a command that newer ones applied, the replicas would diverge for good.
- * So the commands of a released table, including the four built-in ones, never change. A new
- * command needs a new extension table (`further` in the code), even if it only changes keys:
+ * So a new command, or a new field of a command, is proposed only once `ClusterVersion.require` has
+ * passed. Stored logs must replay as they did, so the meaning of a released command never changes.
+ * To add an extension table (`further` in the code):
  * 1. Write a {@linkcode TableKind}: its name, its command rules (`NAME-…`), at least one snapshot
  *    section, and `make`, which returns a {@linkcode ReplicatedTable}. To change keys, use
  *    `executor.batch`, `checkLease`, `checkSpace` and `commit`, as `replicated_keys.ts` does.
