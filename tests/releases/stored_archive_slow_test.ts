@@ -9,16 +9,14 @@ import { createCheapRepository } from "../support/cheap_repository.ts";
 import { freeRange } from "../support/free_ports.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { untilPasses } from "../support/polling.ts";
-import { runProgram } from "../support/process_cluster.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
-import { VersionedCluster } from "./versioned_cluster.ts";
+import { Operator } from "./operator.ts";
+import { AS_OTHER_USER, VersionedCluster } from "./versioned_cluster.ts";
 import { PASSWORD } from "../support/versioned_node.ts";
 
 const ignore = !HAS_RELEASES || NEEDS_RESTIC.ignore || NEEDS_BUBBLEWRAP.ignore ||
   !succeeds("command -v pg_ctlcluster; /usr/bin/python3 -c 'import etcd, patroni.quorum'");
 
-/** PostgreSQL refuses to run as root. This user owns the test's files. */
-const AS_OTHER_USER = ["unshare", "--map-user=daemon", "--map-group=daemon"];
 /** The private ports of a server. */
 const PORT_COUNT = 34;
 
@@ -28,13 +26,12 @@ Deno.test("a WAL archive that release 82234e66 stored is restored to a time", {
 }, (t) =>
   inFolder(async (dir) => {
     await using site = new VersionedCluster(dir, await mainOf("82234e66"), "--isolate");
-    const sql = async (database: string, statement: string): Promise<string> => {
-      const access = ["--clusterip", site.first.address, "--token", site.admin];
-      const shell = ["postgres", "shell", "db", database, ...access, "--", "-XAtc", statement];
-      const { code, out, err } = await runProgram(site.main, ...shell);
-      assertEquals(code, 0, err);
-      return out.trim();
-    };
+    const sql = (database: string, statement: string): Promise<string> =>
+      new Operator(site, site.main, "ada").spawn(
+        `postgres shell db ${database}`,
+        "-XAtc",
+        statement,
+      );
     /** Returns a time after the commit. */
     const insert = async (word: string): Promise<Date> => {
       await sql("shop", `INSERT INTO words (word) VALUES ('${word}')`);

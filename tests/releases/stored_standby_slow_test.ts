@@ -1,26 +1,12 @@
 // Upgrade test for standbys. This version must promote the copy that release 82234e66 stored.
-import { assert, assertEquals } from "@std/assert";
+import { assertEquals } from "@std/assert";
 import { execFileSync } from "node:child_process";
-import type { VolumeView } from "../../lib/hosting/apps/protocol/mod.ts";
 import { NEEDS_RSYNC } from "../hosting/apps/standby/rounds/pair.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { untilPasses } from "../support/polling.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
+import { append, JOURNAL, untilStandbyIsCurrent, volumeOf } from "./journal.ts";
 import { VersionedCluster } from "./versioned_cluster.ts";
-
-/** Its service appends a word to a file, and answers with all the words. */
-const JOURNAL = {
-  standby: { pauseMs: 10_000 },
-  volumes: { files: { path: "files" } },
-  programs: {
-    append: {
-      command: `while read -r word; do
-        echo "$word" >> files/words; echo "\\"$(xargs < files/words)\\""; done`,
-      protocol: "plain",
-      minHealthyMs: 0,
-    },
-  },
-};
 
 const CREATE_FILES = `mkdir -p a/b empty; head -c 300000 /dev/urandom > a/b/upload
   echo secret > 'two words'; chmod 600 'two words'; ln -s a/b/upload link`;
@@ -34,10 +20,6 @@ Deno.test("a standby that release 82234e66 filled is promoted with its files", {
   inFolder(async (dir) => {
     const released = await mainOf("82234e66");
     await using site = new VersionedCluster(dir, released, "--isolate");
-    const volume = async (): Promise<VolumeView> =>
-      JSON.parse(await site.ok("volume list --json")).volumes[0];
-    const append = async (word: string): Promise<string> =>
-      JSON.parse(await site.ok(`call append "${word}" --timeout 30s`));
     const inVolume = (member: string, script: string): string => {
       const cwd = `${dir}/${member}/volumes/journal/files/data`;
       return execFileSync("sh", ["-ec", script], { cwd, encoding: "utf8" });
@@ -47,16 +29,10 @@ Deno.test("a standby that release 82234e66 filled is promoted with its files", {
 
     await site.foundWithVoters();
     await site.ok(`deploy ${site.write("journal", JOURNAL)} --volume-on grace`);
-    await append("one");
+    await append(site, "one");
     inVolume("grace", CREATE_FILES);
-    const writtenAt = performance.now();
     const files = inVolume("grace", LIST_FILES);
-    const heir = await untilPasses(async () => {
-      const elapsedMs = performance.now() - writtenAt;
-      const { standby } = await volume();
-      assert(standby?.state === "ready" && (standby.ageMs ?? Infinity) < elapsedMs);
-      return standby.member!.name;
-    });
+    const heir = await untilStandbyIsCurrent(site, "journal");
     // Without its holder, the standby gets no round from this version.
     await site.cluster.kill(site.nodes.get("grace")!);
 
@@ -65,17 +41,19 @@ Deno.test("a standby that release 82234e66 filled is promoted with its files", {
       await untilPasses(() => site.ok(`volume adopt journal/files ${heir}`));
       await awaitPrograms(heir);
       assertEquals(inVolume(heir, LIST_FILES), files);
-      assertEquals(await append("two"), "one two");
+      assertEquals(await append(site, "two"), "one two");
     });
 
     await t.step("the old holder sets its copy aside, and can hold the volume again", async () => {
       await site.start("grace", undefined);
-      await untilPasses(async () => assertEquals((await volume()).previousCopies?.length, 1));
+      await untilPasses(async () =>
+        assertEquals((await volumeOf(site, "journal")).previousCopies?.length, 1)
+      );
       for (const member of ["grace", heir]) {
         await untilPasses(() => site.ok(`volume move journal/files ${member}`));
         await awaitPrograms(member);
-        await append(member);
+        await append(site, member);
       }
-      assertEquals(await append("three"), `one two grace ${heir} three`);
+      assertEquals(await append(site, "three"), `one two grace ${heir} three`);
     });
   }));

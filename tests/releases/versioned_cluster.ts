@@ -7,6 +7,9 @@ import type { ProcessNode } from "../support/process_cluster.ts";
 import { SecuredCluster } from "../support/secured_cluster.ts";
 import { PASSWORD, runCommand } from "../support/versioned_node.ts";
 
+/** A prefix for a member that runs PostgreSQL, which refuses root. This user owns the test's files. */
+export const AS_OTHER_USER = ["unshare", "--map-user=daemon", "--map-group=daemon"];
+
 /**
  * A secured cluster of real processes for upgrade tests. Its members can restart with another
  * version of Muster, and keep their addresses and data directories.

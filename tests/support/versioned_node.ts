@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { existsSync } from "node:fs";
-import { type ClusterClient, connect } from "../../lib/mod.ts";
+import { type ClusterClient, connect, type ConnectOptions } from "../../lib/mod.ts";
 import { Child, MAIN } from "./child.ts";
 import * as currentHarness from "./cli_harness.ts";
 import { harnessOf } from "./release.ts";
@@ -53,6 +53,14 @@ export async function muster(main: string, ...args: string[]): Promise<string> {
   return output;
 }
 
+/** Connects with the library of the version whose entry point is `main`. */
+export async function connectAs(main: string, options: ConnectOptions): Promise<ClusterClient> {
+  const library = main === MAIN
+    ? { connect }
+    : await import(main.replace(/main\.ts$/, "lib/mod.ts"));
+  return await library.connect(options);
+}
+
 /** Starts a node that accepts deploys, and connects the client of the same version. */
 export function start(main: string, data: string, ...flags: string[]): Promise<VersionedNode> {
   return startWithoutDeploys(main, data, "--deploys", ...flags);
@@ -71,13 +79,7 @@ export async function startWithoutDeploys(
   const tokenFile = `${data}/admin.token`;
   const token = existsSync(tokenFile) ? Deno.readTextFileSync(tokenFile).trim() : "";
   const access = ["--clusterip", address, ...token === "" ? [] : ["--token", token]];
-  const library = main === MAIN
-    ? { connect }
-    : await import(main.replace(/main\.ts$/, "lib/mod.ts"));
-  const client: ClusterClient = await library.connect({
-    clusterip: address,
-    ...token && { token },
-  });
+  const client = await connectAs(main, { clusterip: address, ...token && { token } });
   return {
     address,
     client,
