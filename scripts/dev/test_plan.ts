@@ -41,6 +41,7 @@ export const WAITING_TESTS: readonly string[] = [
  */
 export const LONG_TESTS: readonly string[] = [
   "xatmi/installed_slow_test.ts",
+  "releases/rolling_upgrade_slow_test.ts",
   "hosting/apps/master/deploy_processes_slow_test.ts",
   "hosting/workers/direct/direct_slow_test.ts",
   "manual/examples_test.ts",

@@ -1,12 +1,12 @@
 /**
  * The commands that operators use every day, with as many of their flags as is cheap. A flag is a
- * field of a request, which a member of the other version has to accept. Each group can be repeated.
+ * field of a request, which a member of the other version must accept. Each group can be repeated.
  *
  * @module
  */
 import { assertEquals } from "@std/assert";
-import type { Operator } from "./operator.ts";
-import type { VersionedCluster } from "./versioned_cluster.ts";
+import type { Operator } from "../support/operator.ts";
+import type { VersionedCluster } from "../support/versioned_cluster.ts";
 
 /** An application on every member: a service that logs its calls, a cron job and a queue. */
 export function writeShop(site: VersionedCluster, version: string): string {

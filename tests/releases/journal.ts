@@ -2,7 +2,7 @@
 import { assert } from "@std/assert";
 import type { VolumeView } from "../../lib/hosting/apps/protocol/mod.ts";
 import { untilPasses } from "../support/polling.ts";
-import type { VersionedCluster } from "./versioned_cluster.ts";
+import type { VersionedCluster } from "../support/versioned_cluster.ts";
 
 /** Its service appends a word to a file, and answers with all the words. */
 export const JOURNAL = {

@@ -3,20 +3,21 @@ import { assertMatch, assertNotEquals, assertNotMatch } from "@std/assert";
 import { Child, MAIN } from "../support/child.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
+import { VersionedCluster } from "../support/versioned_cluster.ts";
 import { runCommand } from "../support/versioned_node.ts";
-import { VersionedCluster } from "./versioned_cluster.ts";
 
 const options = { ignore: !HAS_RELEASES };
+const UPGRADE_IT = /joining node is from a Muster before 0\.8\.0.*upgrade it/s;
 const UPGRADE_NODES = /upgrade every node to 0\.8\.0 first.*or stop them all/s;
 
-/** Checks that a node of the version `main` exits with the way to upgrade, and is no member. */
-async function assertCannotJoin(site: VersionedCluster, main: string): Promise<void> {
+/** Checks that a node of the version `main` exits with this message, and is no member. */
+async function assertCannotJoin(site: VersionedCluster, main: string, why: RegExp): Promise<void> {
   const token = (await site.ok("token create --voter")).trim();
   const place = ["--name", "grace", "--myport", "0", "--data", `${site.folder}/grace`];
   const access = ["--clusterip", site.first.address, "--token", token];
   const node = new Child([Deno.execPath(), "run", "-qA", main, ...place, ...access]);
   const { code, err } = await node.ended();
-  assertMatch(err, UPGRADE_NODES);
+  assertMatch(err, why);
   assertNotEquals(code, 0);
   assertNotMatch(await site.ok("members --all"), /grace/);
 }
@@ -41,8 +42,8 @@ Deno.test(
       const released = await mainOf("82234e66");
       await using site = new VersionedCluster(dir, MAIN);
       await site.found();
-      await assertCannotJoin(site, released);
-      await assertCommandFails(site, released, /upgrade the command or library/);
+      await assertCannotJoin(site, released, UPGRADE_IT);
+      await assertCommandFails(site, released, UPGRADE_IT);
     }),
 );
 
@@ -53,7 +54,7 @@ Deno.test(
     inFolder(async (dir) => {
       await using site = new VersionedCluster(dir, await mainOf("82234e66"));
       await site.found();
-      await assertCannotJoin(site, MAIN);
+      await assertCannotJoin(site, MAIN, UPGRADE_NODES);
       await assertCommandFails(site, MAIN, UPGRADE_NODES);
     }),
 );

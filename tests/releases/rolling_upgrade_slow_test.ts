@@ -4,14 +4,15 @@ import { NEEDS_RSYNC } from "../hosting/apps/standby/rounds/pair.ts";
 import { NEEDS_RESTIC } from "../hosting/backups/backup_site.ts";
 import { Webhook } from "../support/alerts/webhook.ts";
 import { createCheapRepository } from "../support/cheap_repository.ts";
+import { Child } from "../support/child.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { MAIN } from "../support/main_module.ts";
+import { Operator } from "../support/operator.ts";
 import { HAS_RELEASES, LAST_RELEASE, mainOf } from "../support/release.ts";
+import { VersionedCluster } from "../support/versioned_cluster.ts";
 import { PASSWORD, runCommand } from "../support/versioned_node.ts";
 import { EVERYDAY_COMMANDS, writeShop } from "./everyday_commands.ts";
 import { append, JOURNAL, untilStandbyIsCurrent, volumeOf } from "./journal.ts";
-import { Operator } from "./operator.ts";
-import { VersionedCluster } from "./versioned_cluster.ts";
 import { Writer } from "./writer.ts";
 
 /**
@@ -100,7 +101,19 @@ Deno.test(`three members of ${LAST_RELEASE} upgrade one at a time, and lose noth
       assertMatch((await runCommand(mains.old, restore)).err, /newer/);
       site.main = mains.old;
       await assertRejects(() => site.join("edsger", "--voter"), Error, "0.9.0");
-      await assertRejects(() => site.switchTo(mains.old, "alan"), Error, "The process ended");
+      const alan = site.nodes.get("alan")!;
+      await site.cluster.leave(alan);
+      const place = ["--data", `${dir}/alan`, "--myport", alan.address.split(":")[1]!];
+      const node = new Child([
+        Deno.execPath(),
+        "run",
+        "-qA",
+        mains.old,
+        "--name",
+        "alan",
+        ...place,
+      ]);
+      assertMatch((await node.ended()).err, /The cluster is newer than this node/);
       site.main = mains.new;
       await site.start("alan", undefined);
       await site.ok("health --wait --may-fail 1 --timeout 60s");

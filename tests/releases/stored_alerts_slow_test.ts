@@ -9,7 +9,7 @@ import { SECRET, Webhook } from "../support/alerts/webhook.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { untilPasses } from "../support/polling.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
-import { VersionedCluster } from "./versioned_cluster.ts";
+import { VersionedCluster } from "../support/versioned_cluster.ts";
 
 const ignore = !HAS_RELEASES || (!existsSync(AIOSMTPD) && !Deno.env.get("CI"));
 

@@ -8,10 +8,10 @@ import { NEEDS_BUBBLEWRAP } from "../support/bubblewrap.ts";
 import { createCheapRepository } from "../support/cheap_repository.ts";
 import { freeRange } from "../support/free_ports.ts";
 import { inFolder } from "../support/in_folder.ts";
+import { Operator } from "../support/operator.ts";
 import { untilPasses } from "../support/polling.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
-import { Operator } from "./operator.ts";
-import { AS_OTHER_USER, VersionedCluster } from "./versioned_cluster.ts";
+import { AS_OTHER_USER, VersionedCluster } from "../support/versioned_cluster.ts";
 import { PASSWORD } from "../support/versioned_node.ts";
 
 const ignore = !HAS_RELEASES || NEEDS_RESTIC.ignore || NEEDS_BUBBLEWRAP.ignore ||

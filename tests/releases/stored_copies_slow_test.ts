@@ -8,7 +8,7 @@ import { freeRange } from "../support/free_ports.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { untilPasses } from "../support/polling.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
-import { VersionedCluster } from "./versioned_cluster.ts";
+import { VersionedCluster } from "../support/versioned_cluster.ts";
 
 const NAMES = ["ada", "grace", "alan"];
 const TCP_HOSTS = ["127.0.0.2", "127.0.0.3", "127.0.0.4"];

@@ -6,12 +6,12 @@ import { NEEDS_RSYNC } from "../hosting/apps/standby/rounds/pair.ts";
 import { NEEDS_RESTIC } from "../hosting/backups/backup_site.ts";
 import { busyboxLayer, ociArchive } from "../support/images.ts";
 import { inFolder } from "../support/in_folder.ts";
+import { Operator } from "../support/operator.ts";
 import { untilPasses } from "../support/polling.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
 import { NEEDS_USER_POOL, UserPool } from "../support/user_pool.ts";
+import { VersionedCluster } from "../support/versioned_cluster.ts";
 import { untilStandbyIsCurrent } from "./journal.ts";
-import { Operator } from "./operator.ts";
-import { VersionedCluster } from "./versioned_cluster.ts";
 
 const SHOP = {
   image: { archive: "image.tar" },

@@ -54,7 +54,7 @@ Deno.test("placements, drains and maintenance of e6320a33 survive an upgrade", {
       await ada.run("maintenance", "shop");
       await assertRunsOnGrace(ada);
     }
-    // Once the drain is undone, only the stored placement keeps the replica from moving back to ada.
+    // Once the drain is undone, only the stored placement keeps the replica from returning to ada.
     for (const isDrained of [true, false]) {
       await using ada = await start(MAIN, `${dir}/ada`, "--name", "ada");
       await using others = new ProcessCluster(MAIN);

@@ -12,7 +12,7 @@ import { untilPasses } from "../support/polling.ts";
 import { Registry } from "../support/registry.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
 import { NEEDS_USER_POOL, UserPool } from "../support/user_pool.ts";
-import { VersionedCluster } from "./versioned_cluster.ts";
+import { VersionedCluster } from "../support/versioned_cluster.ts";
 
 const ignore = !HAS_RELEASES || NEEDS_IMAGES.ignore ||
   !hasCommands("skopeo", "docker-registry", "nft") ||

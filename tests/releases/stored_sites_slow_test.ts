@@ -3,15 +3,15 @@
 // version must restore them from that release's backups.
 import { assertEquals, assertMatch } from "@std/assert";
 import { execFileSync } from "node:child_process";
-import { Webhook } from "../support/alerts/webhook.ts";
 import { NEEDS_IMAGES } from "../hosting/apps/images/needs.ts";
 import { NEEDS_RESTIC } from "../hosting/backups/backup_site.ts";
+import { Webhook } from "../support/alerts/webhook.ts";
 import { freePort } from "../support/free_ports.ts";
 import { busyboxLayer, layer, ociArchive } from "../support/images.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { untilPasses } from "../support/polling.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
-import { VersionedCluster } from "./versioned_cluster.ts";
+import { VersionedCluster } from "../support/versioned_cluster.ts";
 
 const ignore = !HAS_RELEASES || NEEDS_RESTIC.ignore;
 const HTTP = { bind: "127.0.0.1", shutdownDelayMs: 0 };

@@ -5,8 +5,8 @@ import { NEEDS_RSYNC } from "../hosting/apps/standby/rounds/pair.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { untilPasses } from "../support/polling.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
+import { VersionedCluster } from "../support/versioned_cluster.ts";
 import { append, JOURNAL, untilStandbyIsCurrent, volumeOf } from "./journal.ts";
-import { VersionedCluster } from "./versioned_cluster.ts";
 
 const CREATE_FILES = `mkdir -p a/b empty; head -c 300000 /dev/urandom > a/b/upload
   echo secret > 'two words'; chmod 600 'two words'; ln -s a/b/upload link`;

@@ -2,8 +2,8 @@ import { assertArrayIncludes } from "@std/assert";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ClusterClient, KeyValue } from "../../lib/mod.ts";
 import { poll } from "../support/polling.ts";
+import type { VersionedCluster } from "../support/versioned_cluster.ts";
 import { connectAs } from "../support/versioned_node.ts";
-import type { VersionedCluster } from "./versioned_cluster.ts";
 
 /** The pause between two writes, which leaves the CPU to the nodes. */
 const PAUSE_MS = 100;

@@ -289,11 +289,13 @@ function nodeTooOld(name: string): ClusterError {
   );
 }
 
+/** A node that asks to be admitted to a secured cluster also connects as a client. */
 function clientTooOld(): ClusterError {
   return refusal(
     "PROTOCOL_MISMATCH",
-    `The command or library is from a Muster before ${releaseOfVersion(OLDEST_PEER_VERSION)}, ` +
-      `and the node runs ${releaseOfVersion(CLUSTER_VERSION)}: upgrade the command or library`,
+    "This command, library or joining node is from a Muster before " +
+      `${releaseOfVersion(OLDEST_PEER_VERSION)}, and the member runs ` +
+      `${releaseOfVersion(CLUSTER_VERSION)}: upgrade it to that version`,
   );
 }
 

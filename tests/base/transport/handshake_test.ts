@@ -118,8 +118,8 @@ Deno.test("a peer more than one release behind is refused, with the way to upgra
     { fields: OF_0_7, advice: nodeAdvice },
     { fields: { version: 7 }, advice: nodeAdvice },
     { fields: { version: undefined, capabilities: undefined }, advice: nodeAdvice },
-    { fields: { ...CLIENT, ...OF_0_7 }, advice: "upgrade the command or library" },
-    { fields: { ...CLIENT, version: 7 }, advice: "upgrade the command or library" },
+    { fields: { ...CLIENT, ...OF_0_7 }, advice: "upgrade it to that version" },
+    { fields: { ...CLIENT, version: 7 }, advice: "upgrade it to that version" },
   ];
   for (const { fields, advice } of refused) {
     const { code, retryable } = assertThrows(() => judge(fields), ClusterError, advice);

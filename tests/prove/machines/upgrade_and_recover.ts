@@ -10,7 +10,8 @@ const SITE = { port: 80, hosts: ["shop.example.com"] };
 
 /**
  * Proves that the keys, secrets and volumes of a cluster on the last release survive an upgrade to
- * this version, which fails no request, and then the loss of every host and a restore from a backup.
+ * this version, which fails no request, and then the loss of every host and a restore from a
+ * backup.
  */
 export async function proveUpgradeAndRecover(lab: Lab): Promise<void> {
   const nas = await lab.server("nas");

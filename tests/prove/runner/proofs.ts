@@ -291,6 +291,21 @@ export const PROOFS: Readonly<Record<string, Proof>> = {
     runs: ["faults", "members", "etcd", "resume"],
     short: ["resume"],
   },
+  "released-service": {
+    script: "released_service.ts",
+    needs: [
+      ...LAB,
+      "releases",
+      "bwrap",
+      "pasta",
+      "skopeo",
+      "restic",
+      "postgresql",
+      "patroni",
+      "docker-registry",
+      "docker-compose",
+    ],
+  },
   "released-workflows": {
     script: "released_workflows.ts",
     needs: ["releases", "go", "python3"],

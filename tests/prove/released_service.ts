@@ -1,18 +1,22 @@
 /**
  * Release 4e32e387 deploys a Compose project with a replicated PostgreSQL service, and backs it up.
- * This version must open the directory, take the project as its own, and restore the backup. It
- * needs a network of its own, since a server has fixed ports.
+ * This version must open the directory, take the project as its own, and restore the backup.
+ *
+ *     deno run -A tests/prove/released_service.ts
+ *
+ * It needs root, bubblewrap, pasta, skopeo, restic, a registry, Compose, PostgreSQL and Patroni.
  *
  * @module
  */
 import { assertEquals, assertMatch } from "@std/assert";
 import { inFolder } from "../support/in_folder.ts";
+import { Operator } from "../support/operator.ts";
 import { untilPasses } from "../support/polling.ts";
 import { POSTGRES_MAJOR, postgresImage } from "../support/postgres_image.ts";
 import { Registry } from "../support/registry.ts";
 import { mainOf } from "../support/release.ts";
-import { Operator } from "./operator.ts";
-import { AS_OTHER_USER, VersionedCluster } from "./versioned_cluster.ts";
+import { AS_OTHER_USER, VersionedCluster } from "../support/versioned_cluster.ts";
+import { enterLoopbackNetwork } from "./support/network_lab.ts";
 
 function composeFile(image: string): string {
   return `
@@ -35,6 +39,8 @@ x-muster:
 `;
 }
 
+// A server has fixed ports.
+await enterLoopbackNetwork();
 await inFolder(async (dir) => {
   await using registry = await Registry.start();
   await using site = new VersionedCluster(dir, await mainOf("4e32e387"), "--isolate");

@@ -1,7 +1,7 @@
 import { assertEquals, assertMatch } from "@std/assert";
-import { outputOf } from "../support/output_of.ts";
-import { untilPasses } from "../support/polling.ts";
-import { runCommand } from "../support/versioned_node.ts";
+import { outputOf } from "./output_of.ts";
+import { untilPasses } from "./polling.ts";
+import { runCommand } from "./versioned_node.ts";
 import type { VersionedCluster } from "./versioned_cluster.ts";
 
 /** The `muster` command of one version, connected to one member. */

@@ -1,13 +1,13 @@
 import { writeFileSync } from "node:fs";
-import type { Run } from "../support/cli_harness.ts";
-import { createCheapRepository } from "../support/cheap_repository.ts";
-import { freePort } from "../support/free_ports.ts";
-import { MAIN } from "../support/main_module.ts";
-import type { ProcessNode } from "../support/process_cluster.ts";
-import { SecuredCluster } from "../support/secured_cluster.ts";
-import { PASSWORD, runCommand } from "../support/versioned_node.ts";
+import type { Run } from "./cli_harness.ts";
+import { createCheapRepository } from "./cheap_repository.ts";
+import { freePort } from "./free_ports.ts";
+import { MAIN } from "./main_module.ts";
+import type { ProcessNode } from "./process_cluster.ts";
+import { SecuredCluster } from "./secured_cluster.ts";
+import { PASSWORD, runCommand } from "./versioned_node.ts";
 
-/** A prefix for a member that runs PostgreSQL, which refuses root. This user owns the test's files. */
+/** A member's prefix for PostgreSQL, which refuses root. This user owns the test's files. */
 export const AS_OTHER_USER = ["unshare", "--map-user=daemon", "--map-group=daemon"];
 
 /**
