@@ -1,5 +1,5 @@
 import { describeEvent, MemberNames } from "../messaging/client/events/mod.ts";
-import type { Clock, JsonObject } from "../base/core/mod.ts";
+import type { Clock } from "../base/core/mod.ts";
 import { type NodeEvent, quotesApplication, withoutProducerIds } from "../base/wire/mod.ts";
 import { BulkActions } from "./action_log.ts";
 import type { LiveFeeds } from "./live_feeds.ts";
@@ -31,7 +31,7 @@ export class Activity {
     if (this.#bulkActions.continues(event, this.#clock.now())) return;
     // A job id that the job's producer chose may contain private data too.
     event = withoutProducerIds(event);
-    const { event: name, ...rest } = event as unknown as JsonObject;
+    const { event: name, ...rest } = event;
     const time = new Date(this.#clock.wallTime()).toISOString();
     const { text } = describeEvent({ ...event }, this.names);
     this.#feeds.happened({ event: name, time, ...rest, text });

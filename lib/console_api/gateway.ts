@@ -31,8 +31,8 @@ import { addTopicRoutes } from "./topic_routes.ts";
 export interface SessionGrant {
   /** `null` in an unsecured cluster. */
   readonly principal: string | null;
-  /** What it may do; `null` if the member does not say. */
-  readonly rules: readonly string[] | null;
+  /** What it may do. */
+  readonly rules: readonly string[];
 }
 
 /** The gateway's dependencies. */

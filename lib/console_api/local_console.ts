@@ -5,7 +5,6 @@ import {
   CALL_TIMEOUT_MS,
   ClusterError,
   formatAddress,
-  isJsonObject,
   type Ports,
   sleep,
 } from "../base/core/mod.ts";
@@ -152,14 +151,9 @@ export class LocalConsole implements AsyncDisposable {
 
   /** The identity and permissions of the user's token. An unsecured cluster allows everything. */
   async #grant(): Promise<SessionGrant> {
-    const tokenId = this.#ports.network.token?.split("-")[0];
-    if (tokenId === undefined) return { principal: null, rules: ["admin"] };
+    if (this.#ports.network.token === undefined) return { principal: null, rules: ["admin"] };
     const { grant } = await callerOf(await this.#member()).ask({ type: "members", grant: true });
-    if (isJsonObject(grant) && Array.isArray(grant["rules"])) {
-      return { principal: String(grant["principal"]), rules: grant["rules"].map(String) };
-    }
-    // Members older than version 0.6 do not report a token's permissions.
-    return { principal: `client:${tokenId}`, rules: null };
+    return grant as SessionGrant;
   }
 }
 

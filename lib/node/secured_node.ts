@@ -79,13 +79,7 @@ export async function startSecuredNode(
       );
       const keys = security.voterKeys;
       const alerts = new Alerts(node, { ...below, keys, secrets });
-      const backups: BackupsPart = new Backups(node, {
-        ...below,
-        keys,
-        secrets,
-        certificates,
-        alerts,
-      });
+      const backups: BackupsPart = new Backups(node, { ...below, keys, secrets, certificates });
       return {
         access: security.access,
         secrets,

@@ -143,7 +143,7 @@ async function untilStatus(
   holds: (status: BackupStatus) => boolean,
 ): Promise<BackupStatus> {
   for (;; await delay(POLL_MS)) {
-    const status = await client.call<BackupStatus>(BACKUPS_SERVICE, { op: "status" });
+    const status = await client.call<BackupStatus>(BACKUPS_SERVICE.name, { op: "status" });
     if (holds(status)) return status;
   }
 }

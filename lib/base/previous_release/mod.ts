@@ -5,5 +5,6 @@
  *
  * @module
  */
+export { BACKUP_JOBS_REVISION, hasUnverifiedTags } from "./backup_jobs.ts";
 export { ANNOUNCED_CAPABILITIES, ANNOUNCED_TAG, unstatedVersion } from "./capabilities.ts";
 export { ACCEPTS_NEEDS_RESTART, withVersionMarks } from "./deploys.ts";

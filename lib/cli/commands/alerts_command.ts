@@ -1,5 +1,7 @@
 import {
-  type AlertOperations,
+  type AlertOp,
+  type AlertReply,
+  type AlertRequest,
   ALERTS_REQUEST_MS,
   ALERTS_SERVICE,
   CHANNEL_KINDS,
@@ -10,13 +12,7 @@ import {
   LONGEST_SILENCE_MS,
   type Silence,
 } from "../../monitoring/alerts/protocol/mod.ts";
-import {
-  ClusterError,
-  type Json,
-  messageOf,
-  type Millis,
-  parsePeriod,
-} from "../../base/core/mod.ts";
+import { messageOf, type Millis, parsePeriod } from "../../base/core/mod.ts";
 import { askSecured } from "../access/security_request.ts";
 import { targetOf } from "../access/with_client.ts";
 import { CLIENT_FLAGS, timeoutOf } from "../arguments/flag_values.ts";
@@ -82,7 +78,8 @@ const addCommand: Command = {
     const url = await context.promptHidden?.(`URL of ${name}: `) ??
       await context.readInput(CHANNEL_URL_CHARACTERS);
     if (url.trim() === "") throw new UsageError("The URL is empty: type it, or pipe it in");
-    const added = await ask(args, context, "add", {
+    const added = await ask(args, context, {
+      op: "add",
       name,
       url,
       replace: args.isOn("replace"),
@@ -104,7 +101,7 @@ const listCommand: Command = {
   examples: [["muster alerts list", "shows why a channel is failing"]],
   arguments: [0, 0],
   async run(args, context) {
-    const view = await ask(args, context, "list", {});
+    const view = await ask(args, context, { op: "list" });
     const now = context.ports().clock.wallTime();
     const rows = view.channels.map((channel) => rowOf(channel, now).map(sanitize));
     const table = formatTable([["NAME", "KIND", "LAST SENT", "WAITING", "STATUS"], ...rows]);
@@ -129,7 +126,7 @@ const testCommand: Command = {
   arguments: [0, Infinity],
   async run(args, context) {
     const which = args.positionals.length > 0 ? { name: nameOf(args) } : {};
-    const reply = await ask(args, context, "test", which);
+    const reply = await ask(args, context, { op: "test", ...which });
     const lines = reply.results.map(({ name, error }) => `${name}: ${error ?? "accepted"}`);
     printResult(args, context, reply, lines);
     return reply.results.every(({ error }) => error === null) ? EXIT.done : EXIT.failed;
@@ -144,7 +141,7 @@ const removeCommand: Command = {
   examples: [["muster alerts remove team", "also drops its waiting messages"]],
   arguments: [1, Infinity],
   async run(args, context) {
-    const reply = await ask(args, context, "remove", { name: nameOf(args) });
+    const reply = await ask(args, context, { op: "remove", name: nameOf(args) });
     printResult(args, context, reply, [`removed ${reply.removed}`]);
     return EXIT.done;
   },
@@ -166,7 +163,7 @@ const silenceCommand: Command = {
   async run(args, context) {
     const [duration = "", subject] = args.positionals;
     const request = { durationMs: durationOf(duration), ...subject !== undefined && { subject } };
-    const reply = await ask(args, context, "silence", request);
+    const reply = await ask(args, context, { op: "silence", ...request });
     const now = context.ports().clock.wallTime();
     const lines = reply.silences.map((silence) => silenceLine(silence, now));
     printResult(args, context, reply, lines.length > 0 ? lines : ["Nothing is silenced"]);
@@ -220,22 +217,17 @@ function silenceLine({ subject, until }: Silence, now: number): string {
 }
 
 /** Sends one operation to the cluster's alerts service. */
-async function ask<Op extends keyof AlertOperations>(
+function ask<Op extends AlertOp>(
   args: ParsedArguments,
   context: CommandContext,
-  op: Op,
-  fields: AlertOperations[Op][0],
-): Promise<AlertOperations[Op][1]> {
-  const body = { op, ...fields } as Json;
-  const reply: unknown = await askSecured(targetOf(args, context), {
-    service: ALERTS_SERVICE,
-    body,
-    lack: "it cannot store the URLs for alerts",
-    isRepeatable: op === "list" || op === "silence",
-    wholeMs: timeoutOf(args) ?? ALERTS_REQUEST_MS,
-  }).catch((error) => {
-    if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") throw error;
-    throw new ClusterError("NOT_READY", "That member runs a version without alerts: upgrade it");
-  });
-  return reply as AlertOperations[Op][1];
+  request: AlertRequest & { op: Op },
+): Promise<AlertReply<Op>> {
+  return ALERTS_SERVICE.call<Op>(request, (service, body) =>
+    askSecured(targetOf(args, context), {
+      service,
+      body,
+      lack: "it cannot store the URLs for alerts",
+      isRepeatable: request.op === "list" || request.op === "silence",
+      wholeMs: timeoutOf(args) ?? ALERTS_REQUEST_MS,
+    }));
 }

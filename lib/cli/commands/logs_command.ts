@@ -240,8 +240,6 @@ function unknownName(
   const isApp = name.endsWith("/") || names.some((each) => each.startsWith(`${name}/`));
   // This throws, with the names of the programs that there are.
   if (!isApp) programsNamed({ programs, silent }, name, node);
-  const old = silent.find(({ error }) => error.code === "NOT_SUPPORTED");
-  if (old) return new UnknownProgram(`Cannot ask ${old.member.name}: ${old.error.message}`, []);
   const who = node === undefined ? "No member has a" : `${node} has no`;
   return new UnknownProgram(`${who} log of the application "${name.replace("/", "")}"`, silent);
 }

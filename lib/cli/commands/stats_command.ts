@@ -1,5 +1,4 @@
 import type { Command } from "../command.ts";
-import type { Json } from "../../base/core/mod.ts";
 import { silentLines } from "../programs/silent_lines.ts";
 import { EXIT } from "../exit_code.ts";
 import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
@@ -37,7 +36,7 @@ export const statsCommand: Command = {
     );
     if (args.isOn("json")) {
       const members = found.answers.map(({ member, answer }) => ({ member, ...answer }));
-      output.out(jsonLine({ members: members as unknown as Json, silent: silentView(found) }));
+      output.out(jsonLine({ members, silent: silentView(found) }));
       return EXIT.done;
     }
     const paint = paletteFor(output.isTerminal, output.columns);

@@ -29,8 +29,7 @@ export function trafficLines(programs: readonly MemberProgram[], paint: Paint): 
       latency(p50Ms),
       latency(p99Ms),
       String(Number(inFlight)),
-      // A member of 0.5.0 counts these as 4xx.
-      statuses["aborted"] === undefined ? "-" : count("aborted"),
+      count("aborted"),
     ]];
   });
   if (rows.length === 0) return [];

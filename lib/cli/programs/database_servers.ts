@@ -64,8 +64,9 @@ export function backupStatus(
   client: Caller,
   timeoutMs: Millis,
 ): Promise<BackupStatus | ClusterError> {
-  return client.askMaster(BACKUPS_SERVICE, { op: "status" }, { timeoutMs })
-    .then((status) => status as unknown as BackupStatus, (error) => ClusterError.from(error));
+  return BACKUPS_SERVICE
+    .call({ op: "status" }, (service, body) => client.askMaster(service, body, { timeoutMs }))
+    .catch((error) => ClusterError.from(error));
 }
 
 /** A server's databases and queries, or a note on why they are unknown. */
@@ -90,7 +91,6 @@ export async function usageOf(
     return { usage: usage as unknown as ServerUsage, notes: [] };
   } catch (error) {
     const { code, message } = ClusterError.from(error);
-    if (code === "UNKNOWN_SERVICE") return missing("a member's version is too old: upgrade it");
     if (code === "TIMEOUT") return missing(`${member.name} did not answer in time (--timeout)`);
     return missing(message);
   }

@@ -148,12 +148,3 @@ export function useQuery(path, message, paged, pace) {
   }, [key, pace?.version, store.changes, document.hidden]);
   return state.key === key ? state : {};
 }
-
-/** Whether the cluster is secured; `undefined` until that is known. */
-export function useIsSecured() {
-  // An older member does not name the principal of `muster console`.
-  const hasPrincipal = Boolean(store.session?.principal);
-  /** @type {Query<{ security?: object }>} */
-  const { data } = useQuery(!hasPrincipal && "status");
-  return hasPrincipal || (data && Boolean(data.security));
-}

@@ -92,7 +92,7 @@ export function missingText({ unreachable = [], unrecorded = [] }) {
   return [
     unreachable.length > 0 && `Incomplete: no answer from ${unreachable.join(", ")}.`,
     unrecorded.length > 0 &&
-    `No history on ${unrecorded.join(", ")}: it needs --data and version 0.7.`,
+    `No history on ${unrecorded.join(", ")}: it needs --data.`,
   ].filter(Boolean).join(" ");
 }
 

@@ -7,7 +7,7 @@
 /**
  * @typedef {object} Session
  * @property {string | null} principal
- * @property {string[] | null} rules `null` if the member does not say.
+ * @property {string[]} rules
  * @property {{ id: string, name: string }} node
  * @property {string} version
  *
@@ -49,7 +49,6 @@ export function update(changes) {
  * @param {string} [name]
  */
 export function may(right, name) {
-  if (store.session?.rules === null) return true;
   return (store.session?.rules ?? []).some((rule) => {
     const [action, ...rest] = rule.split(":");
     if (action !== right) return action === "admin" || (action === "deploy" && right === "see");
@@ -71,4 +70,9 @@ export function members() {
 /** Whether any member accepts deploys. */
 export function acceptsDeploys() {
   return members().some(({ tags }) => "muster.deploys" in tags);
+}
+
+/** Whether the cluster is secured. */
+export function isSecured() {
+  return Boolean(store.session?.principal);
 }

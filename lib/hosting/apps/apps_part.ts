@@ -12,7 +12,7 @@ import {
   retry,
 } from "../../base/core/mod.ts";
 import { boolean, integer, nullable, object, shape, string } from "../../base/core/shapes/mod.ts";
-import { type LogRetention, LOGS_SERVICE, parseLogRequest } from "../logs/mod.ts";
+import { type LogRetention, LOGS_SERVICE } from "../logs/mod.ts";
 import type { MemberLogs } from "../logs/store/mod.ts";
 import { type HostNode, MasterRole, type Part, type SystemServices } from "../../base/part/mod.ts";
 import type { ServedCall } from "../../base/rpc/mod.ts";
@@ -117,15 +117,10 @@ export class Apps implements Part {
       needs: () => [{ action: "operate" }],
       serve: () => this.#checkImages(),
     },
-    [LOGS_SERVICE]: {
-      from: "anyone",
-      needs: (body) => [{ action: "operate", or: needToDeploy(body) }],
-      serve: async (body, { signal }) => {
-        const request = parseLogRequest(body);
-        const page = await (this.#accepting?.logs ?? this.#logs)?.read(request, signal);
-        return (page ?? { lines: [], next: 0, end: 0, isKnown: false }) as unknown as Json;
-      },
-    },
+    ...LOGS_SERVICE.offer(async (request, { signal }: ServedCall) => {
+      const page = await (this.#accepting?.logs ?? this.#logs)?.read(request, signal);
+      return page ?? { lines: [], next: 0, end: 0, isKnown: false };
+    }),
     [DATABASE_USAGE_SERVICE]: {
       from: "anyone",
       needs: needsOfUsageRequest,

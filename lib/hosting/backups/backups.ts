@@ -1,13 +1,13 @@
 import {
   ClusterError,
   type FileSystem,
-  type Json,
   messageOf,
   type Metric,
   type NodeId,
   retry,
   sleep,
 } from "../../base/core/mod.ts";
+import type { Send } from "../../base/core/shapes/mod.ts";
 import {
   type ClusterIdentity,
   MasterRole,
@@ -18,29 +18,22 @@ import {
 import type { ServedCall } from "../../base/rpc/mod.ts";
 import type { AgreedTable } from "../../cluster/state/mod.ts";
 import { BACKUPS_TABLE, type BackupsTable, type BackupsWrite } from "./backups_table.ts";
-import {
-  BACKUP_JOBS_SERVICE,
-  BACKUPS_MASTER_SERVICE,
-  type BackupsParts,
-  RECOVERY_SERVICE,
-} from "./dependencies.ts";
+import type { BackupsParts } from "./dependencies.ts";
+import { BACKUP_JOBS_SERVICE } from "./jobs.ts";
 import { BACKUPS_TICK_MS } from "./limits.ts";
 import type { BackupMaster } from "./master/mod.ts";
 import type { MemberJobs } from "./member/mod.ts";
 import {
   BACKUP_OPERATIONS,
+  type BackupRequest,
   BACKUPS_REQUEST_MS,
   BACKUPS_SERVICE,
   type BackupStatus,
-  needsOfBackupRequest,
-  parseBackupRequest,
   type PendingPart,
 } from "./protocol/mod.ts";
-import type { RecoveryOrder, ResticHost } from "./repository/mod.ts";
+import type { ResticHost } from "./repository/mod.ts";
+import { type BackupReply, BACKUPS_MASTER_SERVICE, RECOVERY_SERVICE } from "./services.ts";
 import { archiveMetricsOf, EXPOSED, metricsOf, statusOf } from "./status.ts";
-
-/** An operator's request, as a member passes it on to the master. */
-type Relayed = { readonly request: Json; readonly seesDetails: boolean };
 
 /** Backups on a secured member. The code that runs restic loads when it is needed. */
 export class Backups implements Part {
@@ -48,30 +41,18 @@ export class Backups implements Part {
   readonly name = "backups";
   /** No reply has a credential. Only the master sends them, and only to members that may vote. */
   readonly services: SystemServices = {
-    [BACKUPS_SERVICE]: {
-      from: "anyone",
-      needs: (body) => needsOfBackupRequest(parseBackupRequest(body)),
-      token: "direct",
-      serve: (body, call) => this.#relay(body, call),
-    },
-    [BACKUPS_MASTER_SERVICE]: {
-      from: "member",
-      serve: async (body, call) => await this.#serve({ ...body as Relayed }, call) as Json,
-    },
-    [RECOVERY_SERVICE]: {
-      from: "voter",
-      serve: async (body, { from }) => {
-        await this.#checkMayVote(from);
-        return (await this.#master.begin()).recover(body as unknown as RecoveryOrder);
-      },
-    },
-    [BACKUP_JOBS_SERVICE]: {
-      from: "voter",
-      serve: async (body, call) => {
-        const signal = AbortSignal.any([call.signal, this.#over.signal]);
-        return await this.#track((await this.#open()).jobs.serve(body, call, signal));
-      },
-    },
+    ...BACKUPS_SERVICE.offer((request, call: ServedCall) => this.#relay(request, call)),
+    ...BACKUPS_MASTER_SERVICE.offer(({ request, seesDetails = false }, { from }: ServedCall) =>
+      this.#serve(request, seesDetails, from)
+    ),
+    ...RECOVERY_SERVICE.offer(async (order, { from }: ServedCall) => {
+      await this.#checkMayVote(from);
+      return (await this.#master.begin()).recover(order);
+    }),
+    ...BACKUP_JOBS_SERVICE.offer(async (job, call: ServedCall) => {
+      const signal = AbortSignal.any([call.signal, this.#over.signal]);
+      return await this.#track((await this.#open()).jobs.serve(job, call, signal));
+    }),
   };
   readonly #node: NodeContext;
   readonly #below: BackupsParts;
@@ -152,12 +133,10 @@ export class Backups implements Part {
     const path = `${directory}/${RECOVERY_FILE}`;
     const text = await readSmallFile(files, path);
     if (text === "") return;
-    const { leaderCalls } = this.#below.state;
     await retry(clock, async () => {
       // `resume --force` has given it up.
       if (!this.#below.hold.isHeld) return;
-      const order = JSON.parse(text);
-      if (await leaderCalls.call(RECOVERY_SERVICE, order, BACKUPS_REQUEST_MS, signal, true)) return;
+      if (await RECOVERY_SERVICE.call(JSON.parse(text), this.#toMaster(signal))) return;
       throw new Error("the master has not stored it yet");
     }, { pauseMs: BACKUPS_TICK_MS, signals: [signal], shouldRetry: () => true });
     await files.remove(path);
@@ -169,20 +148,27 @@ export class Backups implements Part {
     this.#node.events.emit({ event: "warning", code: "STORE_FAILED", message });
   }
 
-  #relay(body: Json, { rights, principal, signal }: ServedCall): Promise<Json> {
-    const { op } = parseBackupRequest(body);
+  #toMaster(signal: AbortSignal): Send {
+    const { leaderCalls } = this.#below.state;
+    return (service, body) => leaderCalls.call(service, body, BACKUPS_REQUEST_MS, signal, true);
+  }
+
+  #relay(request: BackupRequest, { rights, principal, signal }: ServedCall): Promise<BackupReply> {
+    const { op } = request;
     if (BACKUP_OPERATIONS[op].audited) {
       const action = { principal: principal ?? null, request: `backups ${op}`, status: 202 };
       this.#node.events.emit({ event: "action", ...action });
     }
-    const relayed = { request: body, seesDetails: rights?.allows({ action: "operate" }) === true };
-    const { leaderCalls } = this.#below.state;
-    return leaderCalls.call(BACKUPS_MASTER_SERVICE, relayed, BACKUPS_REQUEST_MS, signal, true);
+    const seesDetails = rights?.allows({ action: "operate" }) === true;
+    return BACKUPS_MASTER_SERVICE.call({ request, seesDetails }, this.#toMaster(signal));
   }
 
   /** A member that may not vote is not believed about its client's rights. */
-  async #serve({ request: body, seesDetails }: Relayed, { from }: ServedCall): Promise<object> {
-    const request = parseBackupRequest(body);
+  async #serve(
+    request: BackupRequest,
+    seesDetails: boolean,
+    from: NodeId | undefined,
+  ): Promise<BackupReply> {
     if (request.op === "status") {
       return await this.#status(seesDetails && this.#below.keys.mayVote(String(from)));
     }

@@ -9,13 +9,6 @@ import type { VoterKeys } from "../../cluster/security/mod.ts";
 import type { SharedState } from "../../cluster/state/mod.ts";
 import type { Backends } from "../../base/transport/mod.ts";
 
-/** The service through which a member passes an operator's request to the master. */
-export const BACKUPS_MASTER_SERVICE = "muster.backups-master";
-/** The master's service that takes a `RecoveryOrder` from a restored node. */
-export const RECOVERY_SERVICE = "muster.backups-recovery";
-/** A member's service for the master's jobs. */
-export const BACKUP_JOBS_SERVICE = "muster.backups-jobs";
-
 /** The parts that backups depend on. */
 export interface BackupsParts {
   /** The member list. */
@@ -40,6 +33,4 @@ export interface BackupsParts {
   readonly secrets: Secrets;
   /** The certificates for HTTPS. */
   readonly certificates: Certificates;
-  /** Alerts, which must be enabled before their channels are restored. */
-  readonly alerts: { enable(): Promise<void> };
 }

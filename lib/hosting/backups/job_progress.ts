@@ -5,7 +5,7 @@ export type JobProgress =
   | { readonly phase: "transfer"; readonly bytes: number; readonly totalBytes: number }
   | { readonly phase: "replay" };
 
-/** The progress on the wire. It keeps the form that members of 0.7.0 send and read. */
+/** The progress on the wire. */
 export type ProgressChunk = [bytes: number, totalBytes: number];
 
 /** Sent in place of `bytes` to mean the phase `replay`. */

@@ -81,8 +81,6 @@ export const FORGOTTEN_SNAPSHOTS = 1_000;
 export const UNEXPLAINED_FILES = 100_000;
 /** Bytes of a file that is read whole: the largest is a recovery order for 2,048 volumes. */
 export const SMALL_FILE_BYTES = 1_000_000;
-/** Milliseconds for a member that has just become a learner to answer: many heartbeats. */
-export const NEW_LEARNER_MS = 3_000;
 
 /** Milliseconds between snapshots of an archive: about that much is lost with all hosts. */
 export const ARCHIVE_INTERVAL_MS = 60_000;

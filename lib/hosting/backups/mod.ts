@@ -11,6 +11,7 @@
  * | owns                                     | file                            |
  * |------------------------------------------|---------------------------------|
  * | the part: services and lazy loading      | `backups.ts`, `dependencies.ts` |
+ * | the requests between members             | `services.ts`, `jobs.ts`        |
  * | the replicated table                     | `backups_table.ts`              |
  * | ages, problems, metrics and the schedule | `status.ts`                     |
  * | operators' requests and views            | `protocol/`                     |

@@ -1,24 +1,24 @@
-import { ClusterError, type Json, messageOf, otherMaster, SEE_NEEDS } from "../../base/core/mod.ts";
+import { ClusterError, messageOf, otherMaster } from "../../base/core/mod.ts";
 import type { NodeContext, Part, SystemServices } from "../../base/part/mod.ts";
 import type { ServedCall } from "../../base/rpc/mod.ts";
 import { ALERTS_OWNER } from "../../hosting/secrets/mod.ts";
+import type { ChannelsReport } from "../problems/mod.ts";
 import { ALERTS_TABLE } from "./alerts_table.ts";
+import type { AlertsDependencies, AlertsParts } from "./dependencies.ts";
+import {
+  ALERT_OPERATIONS,
+  type AlertReply,
+  type AlertRequest,
+  ALERTS_REQUEST_MS,
+  ALERTS_SERVICE,
+} from "./protocol/mod.ts";
+import type { Sender } from "./sending/mod.ts";
 import {
   ALERTS_MASTER_SERVICE,
   ALERTS_PROBE_SERVICE,
   ALERTS_REPORT_SERVICE,
   ALERTS_VOTER_SERVICE,
-  type AlertsDependencies,
-  type AlertsParts,
-} from "./dependencies.ts";
-import {
-  ALERT_OPERATIONS,
-  ALERTS_REQUEST_MS,
-  ALERTS_SERVICE,
-  needsOfAlertRequest,
-  parseAlertRequest,
-} from "./protocol/mod.ts";
-import type { Sender } from "./sending/mod.ts";
+} from "./services.ts";
 
 /**
  * The node component for alerts, in a secured cluster. It registers their services, and loads the
@@ -29,34 +29,16 @@ export class Alerts implements Part {
   readonly name = "alerts";
   /** The services. No reply includes a channel's URL, which contains credentials. */
   readonly services: SystemServices = {
-    [ALERTS_SERVICE]: {
-      from: "anyone",
-      needs: (body) => needsOfAlertRequest(parseAlertRequest(body)),
-      token: "direct",
-      serve: (body, call) => this.#relay(body, call),
-    },
-    [ALERTS_MASTER_SERVICE]: {
-      from: "member",
-      serve: async (body, call) => await this.#serve(body, call) as Json,
-    },
-    [ALERTS_REPORT_SERVICE]: {
-      from: "anyone",
-      needs: () => SEE_NEEDS,
-      serve: (_, { signal }) => this.#report(signal),
-    },
-    [ALERTS_PROBE_SERVICE]: {
-      from: "member",
-      serve: async () => {
-        const { consensus, table } = this.#dependencies;
-        if (!consensus.isLeading) throw otherMaster(consensus.leader);
-        await table.read();
-        return null;
-      },
-    },
-    [ALERTS_VOTER_SERVICE]: {
-      from: "member",
-      serve: async () => (await this.#sender)?.majority.status ?? "connected",
-    },
+    ...ALERTS_SERVICE.offer((request, call: ServedCall) => this.#relay(request, call)),
+    ...ALERTS_MASTER_SERVICE.offer((request, call: ServedCall) => this.#serve(request, call)),
+    ...ALERTS_REPORT_SERVICE.offer((_, { signal }: ServedCall) => this.#report(signal)),
+    ...ALERTS_PROBE_SERVICE.offer(async () => {
+      const { consensus, table } = this.#dependencies;
+      if (!consensus.isLeading) throw otherMaster(consensus.leader);
+      await table.read();
+      return null;
+    }),
+    ...ALERTS_VOTER_SERVICE.offer(async () => (await this.#sender)?.majority.status ?? "connected"),
   };
   readonly #dependencies: AlertsDependencies;
   readonly #stopped = new AbortController();
@@ -77,37 +59,30 @@ export class Alerts implements Part {
     });
   }
 
-  /**
-   * Makes an empty write to mark the table as used, so that Muster versions without alerts cannot
-   * be members. Adding a channel has the same effect. The master calls this when it restores a
-   * backup that has channels.
-   */
-  async enable(): Promise<void> {
-    await this.#dependencies.table.propose({ type: "alerts-write", fields: {} });
-  }
-
   /** Cancels the deliveries in flight. The next master sends those messages again. */
   stop(): void {
     this.#stopped.abort();
   }
 
-  #relay(body: Json, { principal, signal }: ServedCall): Promise<Json> {
+  #relay(request: AlertRequest, { principal, signal }: ServedCall): Promise<AlertReply> {
     const { node, state: { leaderCalls } } = this.#dependencies;
-    const { op } = parseAlertRequest(body);
+    const { op } = request;
     if (ALERT_OPERATIONS[op].audited) {
-      const request = `alerts ${op}`;
-      node.events.emit({ event: "action", principal: principal ?? null, request, status: 202 });
+      const action = { principal: principal ?? null, request: `alerts ${op}`, status: 202 };
+      node.events.emit({ event: "action", ...action });
     }
-    return leaderCalls.call(ALERTS_MASTER_SERVICE, body, ALERTS_REQUEST_MS, signal, op === "list");
+    return ALERTS_MASTER_SERVICE.call(
+      request,
+      (service, body) => leaderCalls.call(service, body, ALERTS_REQUEST_MS, signal, op === "list"),
+    );
   }
 
   /**
    * Serves a relayed request on the master. The relaying member has checked the client's rights,
    * and except for `list`, only members that are eligible to be voters are trusted to do that.
    */
-  async #serve(body: Json, { from }: ServedCall): Promise<object> {
+  async #serve(request: AlertRequest, { from }: ServedCall): Promise<AlertReply> {
     const { keys } = this.#dependencies;
-    const request = parseAlertRequest(body);
     await keys.refresh();
     if (request.op !== "list" && !keys.mayVote(String(from))) {
       throw new ClusterError("FORBIDDEN", "Ask a member that may vote");
@@ -119,15 +94,12 @@ export class Alerts implements Part {
    * Builds the `ChannelsReport`: each channel's status, the silences, and when each open problem
    * began. A member that does not replicate the state asks the master for it.
    */
-  async #report(signal: AbortSignal): Promise<Json> {
+  async #report(signal: AbortSignal): Promise<ChannelsReport> {
     const { consensus, state, secrets, table } = this.#dependencies;
     if (!consensus.hasCopyHere) {
-      return await state.leaderCalls.call(
-        ALERTS_REPORT_SERVICE,
+      return await ALERTS_REPORT_SERVICE.call(
         null,
-        ALERTS_REQUEST_MS,
-        signal,
-        true,
+        (service, body) => state.leaderCalls.call(service, body, ALERTS_REQUEST_MS, signal, true),
       );
     }
     const { recipients, ledger, silences } = table.copy.record;

@@ -1,4 +1,4 @@
-/** The node components that alerting depends on, and the names of its internal services. */
+/** The node components that alerting depends on. */
 import type { Leadership } from "../../cluster/consensus/mod.ts";
 import type { MembershipService } from "../../cluster/membership/mod.ts";
 import type { NodeContext } from "../../base/part/mod.ts";
@@ -9,15 +9,6 @@ import type { AgreedTable, SharedState } from "../../cluster/state/mod.ts";
 import type { MembersView } from "../../base/wire/mod.ts";
 import type { HistoryPart } from "../history/mod.ts";
 import type { AlertsTable, AlertsWrite } from "./alerts_table.ts";
-
-/** The service through which a member passes an operator's request to the master. */
-export const ALERTS_MASTER_SERVICE = "muster.alerts-master";
-/** The service that voters probe. The master answers only after a read that needs a quorum. */
-export const ALERTS_PROBE_SERVICE = "muster.alerts-probe";
-/** A member's service that says whether it reports a lost majority. */
-export const ALERTS_VOTER_SERVICE = "muster.alerts-voter";
-/** The service that returns a `ChannelsReport`, so that failing channels are listed as problems. */
-export const ALERTS_REPORT_SERVICE = "muster.alerts-report";
 
 /** The parts that alerts depend on. */
 export interface AlertsParts {

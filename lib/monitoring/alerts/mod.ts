@@ -12,7 +12,8 @@
  * | owns                                   | file              |
  * |----------------------------------------|-------------------|
  * | the node's services, and lazy loading  | `alerts.ts`       |
- * | its dependencies and service names     | `dependencies.ts` |
+ * | its dependencies                       | `dependencies.ts` |
+ * | the requests between members           | `services.ts`     |
  * | the replicated table                   | `alerts_table.ts` |
  * | operators' requests and views          | `protocol/`       |
  * | what to send, and when                 | `ledger/`         |

@@ -1,12 +1,9 @@
-import { type FileSystem, messageOf, SEE_NEEDS } from "../../base/core/mod.ts";
+import { type FileSystem, messageOf } from "../../base/core/mod.ts";
 import type { HostNode, Part, SystemServices } from "../../base/part/mod.ts";
+import type { ServedCall } from "../../base/rpc/mod.ts";
 import type { Mark } from "./mark.ts";
 import type { HistorySources, Recorder } from "./recording/mod.ts";
-
-/** Returns a member's metrics over time, or its *marks* (events on charts); `null` if not kept. */
-export const HISTORY_SERVICE = "muster.history";
-/** The service through which a voter gives the others a mark that only it knows of. */
-const MARK_SERVICE = "muster.history-mark";
+import { HISTORY_SERVICE, MARK_SERVICE } from "./services.ts";
 
 /** Records this member's history. Without a data directory, it loads and does nothing. */
 export class HistoryPart implements Part {
@@ -14,18 +11,13 @@ export class HistoryPart implements Part {
   readonly name = "history";
   /** Its services. */
   readonly services: SystemServices = {
-    [HISTORY_SERVICE]: {
-      from: "anyone",
-      needs: () => SEE_NEEDS,
-      serve: async (body, { signal }) => await (await this.#recorder)?.answer(body, signal) ?? null,
-    },
-    [MARK_SERVICE]: {
-      from: "member",
-      serve: async (body, { from }) => {
-        (await this.#recorder)?.accept(body, String(from));
-        return null;
-      },
-    },
+    ...HISTORY_SERVICE.offer(async ({ range, subject }, { signal }: ServedCall) =>
+      await (await this.#recorder)?.answer(range, subject, signal) ?? null
+    ),
+    ...MARK_SERVICE.offer(async (mark, { from }: ServedCall) => {
+      (await this.#recorder)?.accept(mark, String(from));
+      return null;
+    }),
   };
   readonly #node: HostNode;
   readonly #sources: HistorySources;
@@ -53,7 +45,7 @@ export class HistoryPart implements Part {
 
   /** Records a mark here and on the voters, so that it outlives this member. */
   share(mark: Mark): void {
-    void this.#recorder?.then((recorder) => recorder?.share(mark, MARK_SERVICE));
+    void this.#recorder?.then((recorder) => recorder?.share(mark));
   }
 
   /** Prepares for a planned stop. */

@@ -6,7 +6,8 @@
  *
  * | owns                                        | file               |
  * |---------------------------------------------|--------------------|
- * | the node's part and its services            | `history_part.ts`  |
+ * | the node's part                             | `history_part.ts`  |
+ * | its services' requests                      | `services.ts`      |
  * | the ranges and series, and how they combine | `series.ts`        |
  * | what a mark is                              | `mark.ts`          |
  * | a member's sampling and file; loads lazily  | `recording/mod.ts` |

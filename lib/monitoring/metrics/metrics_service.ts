@@ -4,24 +4,25 @@ import {
   type Metric,
   type Millis,
   type Ports,
-  SEE_NEEDS,
 } from "../../base/core/mod.ts";
+import { reply, singleService, unchecked } from "../../base/core/shapes/mod.ts";
 import type { Part, SystemServices } from "../../base/part/mod.ts";
 import type { OwnNumbers, UsageScope } from "./own_numbers.ts";
 
 /** The service that returns a member's `MemberMetrics`. */
 export const METRICS_SERVICE = "muster.metrics";
 
+const METRICS = singleService(METRICS_SERVICE, { from: "anyone" }, {
+  // Any request is valid: see `scopeOf`.
+  request: unchecked<Json>(),
+  reply: reply<Json>(),
+  rights: ["see"],
+});
+
 /** Serves the metrics of this node's parts. It measures nothing until the first request. */
 export class MetricsService implements Part {
   readonly name = "metrics";
-  readonly services: SystemServices = {
-    [METRICS_SERVICE]: {
-      from: "anyone",
-      needs: () => SEE_NEEDS,
-      serve: (body) => this.#answer(body),
-    },
-  };
+  readonly services: SystemServices = METRICS.offer((request) => this.#answer(request));
   readonly #ports: Ports;
   readonly #startedAt: Millis;
   readonly #parts: () => Iterable<Part>;

@@ -39,9 +39,8 @@ export function* backupSymptoms(reports: Reports): Iterable<Symptom> {
   }
   const status = reports.backups.value;
   if (status === undefined) return;
-  // An older master reports only strings, and a newer one may add kinds. Both become notes.
-  const faults = status.faults ??
-    status.problems.map((reason): BackupFault => ({ kind: "note", text: "Backups", reason }));
+  const { faults } = status;
+  // A newer master may add kinds, which become notes.
   const isNote = ({ kind }: BackupFault): boolean => kind === "note" || !(kind in KINDS);
   for (const [index, { text, reason }] of faults.filter(isNote).entries()) {
     yield { ...COMMON_FIELDS, ...KINDS.note, key: String(index), message: text, detail: reason };

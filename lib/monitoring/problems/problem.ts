@@ -120,8 +120,8 @@ export interface ChannelsReport {
   }[];
   /** When the master first saw each open problem, by id. */
   readonly since: Readonly<Record<string, number>>;
-  /** The silences, which may have ended. A `null` subject means all. Absent before 0.7.0. */
-  readonly silences?: readonly { readonly subject: string | null; readonly until: number }[];
+  /** The silences, which may have ended. A `null` subject means all. */
+  readonly silences: readonly { readonly subject: string | null; readonly until: number }[];
 }
 
 /** Whether a problem is known to be over: it is not listed, and none of its sources is missing. */

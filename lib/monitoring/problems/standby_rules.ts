@@ -47,12 +47,10 @@ export function* standbyFaults(app: AppView, subject: Subject): Iterable<Fault> 
     const text = hasFailedRounds
       ? `rounds to the asynchronous standby${member ? ` on ${member.name}` : ""} are failing`
       : standbyText(standby);
-    // An older master does not say whether a single host has had others.
-    const mayBeFirstHost = app.awaitsHosts === undefined && app.members.length < 2;
     yield {
       code: "STANDBY_FAILING",
       subject,
-      severity: member === null && mayBeFirstHost ? "advice" : "warning",
+      severity: "warning",
       message: `${app.name}: ${text}`,
       detail: problem,
       next: command("volume", "list", app.name),

@@ -5,7 +5,7 @@
 import { type AppList, APPS_SERVICE, DEPLOYS_TAG } from "../../hosting/apps/protocol/mod.ts";
 import { BACKUPS_SERVICE, type BackupStatus } from "../../hosting/backups/protocol/mod.ts";
 import { askEach, type SurveyAccess, timeOfView } from "../../messaging/client/surveys/mod.ts";
-import { type Clock, ClusterError, isJsonObject } from "../../base/core/mod.ts";
+import { type Clock, ClusterError, isJsonObject, messageOf } from "../../base/core/mod.ts";
 import { type MembersView, readMemberMetrics, readMembersView } from "../../base/wire/mod.ts";
 import { findProblems } from "./find_problems.ts";
 import {
@@ -94,16 +94,14 @@ export async function gatherReports(
 ): Promise<Reports> {
   const hasDeploys = expectsApps || view.members.some(({ tags }) => DEPLOYS_TAG in tags);
   const isSecured = isJsonObject(status["security"]);
-  const ask = <Value>(isUsed: boolean, service: string, op: string): Promise<MasterReport<Value>> =>
+  const ask = <Value>(isUsed: boolean, service: string, op: string): Promise<Report<Value>> =>
     isUsed ? askMaster(access, view, service, op) : Promise.resolve({});
-  const [members, list, backups, channels] = await Promise.all([
+  const [members, apps, backups, channels] = await Promise.all([
     askMembers(access, view, clock),
     ask<AppList>(hasDeploys, APPS_SERVICE, "list"),
-    ask<BackupStatus>(isSecured, BACKUPS_SERVICE, "status"),
+    ask<BackupStatus>(isSecured, BACKUPS_SERVICE.name, "status"),
     ask<ChannelsReport>(isSecured, "muster.alerts-report", "report"),
   ]);
-  const isMasterTooOld = list.value?.apps.some(({ problems }) => problems === undefined);
-  const apps = isMasterTooOld ? { error: "the master's version is too old" } : list;
   return {
     time: timeOfView(view, clock.wallTime()),
     view,
@@ -112,31 +110,23 @@ export async function gatherReports(
     status,
     ...members,
     apps,
-    // An older member lacks the backup service, although its master may make backups. That counts
-    // as a failed check only if there are applications to back up.
-    backups: backups.isUnsupported && !hasLiveApps({ apps }) ? {} : backups,
-    channels: channels.isUnsupported ? {} : channels,
+    backups,
+    channels,
   };
 }
-
-type MasterReport<Value> = Report<Value> & { readonly isUnsupported?: boolean };
 
 async function askMaster<Value>(
   access: SurveyAccess,
   { master }: MembersView,
   service: string,
   op: string,
-): Promise<MasterReport<Value>> {
+): Promise<Report<Value>> {
   if (master === null) return { error: "there is no master" };
   try {
     const timeoutMs = Math.min(access.timeoutMs, MASTER_REPORT_MS);
     return { value: await access.client.call({ service, body: { op }, timeoutMs }) as Value };
-  } catch (thrown) {
-    const { code, message } = ClusterError.from(thrown);
-    return {
-      error: message,
-      isUnsupported: code === "UNKNOWN_SERVICE" || code === "NOT_SUPPORTED",
-    };
+  } catch (error) {
+    return { error: messageOf(error) };
   }
 }
 

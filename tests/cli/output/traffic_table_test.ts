@@ -15,9 +15,8 @@ function psTable(statuses: object): string {
   );
 }
 
-Deno.test("ps shows aborted requests in its last column, or a dash for an older version", () => {
+Deno.test("ps shows aborted requests in its last column", () => {
   assertMatch(psTable({ aborted: 7 }), /IN FLIGHT +ABORTED\n.* 2 +7$/);
-  assertMatch(psTable({}), / 2 +-$/);
 });
 
 Deno.test("top shows the rate of aborted requests in its last column", () => {

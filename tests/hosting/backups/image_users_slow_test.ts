@@ -74,12 +74,6 @@ Deno.test("backups bring back an image's users, also on a host with other ids", 
     const owners = await ownersOn(host, "/files");
     assertMatch(await host.muster("backups run"), /is complete/);
 
-    await t.step("version 0.7.0 lists none of those snapshots", async () => {
-      const list = ["restic", "--no-cache", "--no-lock", "-r", repository, "snapshots", "--json"];
-      const listed = await outputOf([...list, "--tag", "muster-1"], "/", environment);
-      assertEquals(listed.match(/part=volume:[\w/]+/g), ["part=volume:shop/files"]);
-    });
-
     await t.step("a restore brings back the files, and a command's output", async () => {
       await host.shell(AS_ROOT, "chown -R 0:0 /files; rm /files/private/key");
       await host.muster("volume restore shop/files");

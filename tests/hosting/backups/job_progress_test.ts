@@ -12,7 +12,7 @@ import { type BackupsDependencies, Session } from "../../../lib/hosting/backups/
 import type { Task } from "../../../lib/hosting/backups/master/tasks.ts";
 import type { RepositoryAccess } from "../../../lib/hosting/backups/protocol/mod.ts";
 
-Deno.test("a job's progress travels in the form that members of 0.7.0 send and read", () => {
+Deno.test("a job's progress travels in the form that members of the last release send and read", () => {
   const rows: { progress: JobProgress; chunk: ProgressChunk }[] = [
     { progress: { phase: "transfer", bytes: 0, totalBytes: 0 }, chunk: [0, 0] },
     { progress: { phase: "transfer", bytes: 5, totalBytes: 9 }, chunk: [5, 9] },

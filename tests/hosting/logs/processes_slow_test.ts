@@ -1,11 +1,10 @@
 /** Stored logs with real nodes, programs and files. */
-import { assert, assertEquals, assertMatch } from "@std/assert";
+import { assertEquals, assertMatch } from "@std/assert";
 import { type Run, run } from "../../support/cli_harness.ts";
 import { ETCD_VERSION, EtcdServer, WHY_NO_ETCD } from "../../support/etcd_server.ts";
 import { eventually } from "../../support/eventually.ts";
 import { inFolder, namesIn } from "../../support/in_folder.ts";
-import { ProcessCluster, runProgram } from "../../support/process_cluster.ts";
-import { HAS_RELEASES, mainOf } from "../../support/release.ts";
+import { ProcessCluster } from "../../support/process_cluster.ts";
 
 function outOf({ code, out, err }: Pick<Run, "code" | "out" | "err">): string {
   assertEquals(code, 0, `${out}\n${err}`);
@@ -64,38 +63,4 @@ Deno.test(`with etcd, logs are stored masked, and read over HTTP after a restart
     }
     const client = outOf(await muster("token", "create", "--role", "client"));
     assertEquals(await get("shop/logs", client.match(/muster-1\S+/)![0]), 403);
-  }));
-
-Deno.test("muster logs works as in 0.3.0, whichever side has that version", {
-  ignore: !HAS_RELEASES,
-}, () =>
-  inFolder(async (folder) => {
-    const main = await mainOf("0c841ad3");
-    await using earlier = new ProcessCluster(main);
-    await using current = new ProcessCluster();
-    const ada = await current.start("ada", undefined, "--deploys", "--data", `${folder}/ada`);
-    const old = await earlier.start("old", ada, "--deploys", "--data", `${folder}/old`);
-    const deploy = (more = {}) =>
-      run(["deploy", application(folder, "echo hello", more), "--clusterip", ada.address]);
-    outOf(await deploy());
-    for (const node of [ada, old]) {
-      const has = (text: string) => JSON.stringify(node.events).includes(text);
-      await eventually("it prints", () => has("hello") && has("is ready"), [], 60_000);
-    }
-    // Each of the two logs stamps a line itself.
-    const linesOf = (out: string) => out.replace(/^\d\S+|"(?:at|seq)":\d+/gm, "");
-    for (const form of ["talk --json -n 2", "shop/talk#1 --node ada --tail 1000"]) {
-      const args = ["logs", ...form.split(" "), "--clusterip"];
-      const expected = linesOf(outOf(await runProgram(main, ...args, ada.address)));
-      assert(expected !== "");
-      for (const { address } of [ada, old]) {
-        assertEquals(linesOf(outOf(await run([...args, address]))), expected, form);
-      }
-    }
-    for (const { address } of [ada, old]) {
-      const { code, out, err } = await run(["logs", "shop", "--clusterip", address]);
-      assertEquals([code, out.includes("hello")], [1, address === ada.address]);
-      assertMatch(err, /Stored logs need version 0\.4\.0/);
-    }
-    assertMatch((await deploy({ secrets: "*" })).err, /"secrets" needs this version/);
   }));

@@ -6,6 +6,7 @@ import {
   deliver,
   DeliveryError,
   parseChannel,
+  readChannel,
   type Receipt,
 } from "../../../lib/monitoring/alerts/channels/mod.ts";
 import { ANSWER_MS, DELIVERY_MS } from "../../../lib/monitoring/alerts/channels/limits.ts";
@@ -129,12 +130,10 @@ Deno.test("each service gets a message within its limits, with markup escaped", 
   assertEquals(hook.requests("heartbeat")[0]?.method, "GET");
 });
 
-// Version 0.6.0 stored Mattermost and Rocket.Chat channels with the kind `slack` or `webhook`, so
-// delivery must recognize them by their URLs.
 Deno.test("Mattermost, Rocket.Chat, Google Chat, Telegram and Teams get the text", async () => {
   await using hook = new Webhook();
-  await send({ kind: "slack", url: hook.url(`hooks/${"a".repeat(26)}`) });
-  await send({ kind: "webhook", url: hook.url(`hooks/${"a".repeat(17)}/token`) });
+  await send(readChannel({ kind: "slack", url: hook.url(`hooks/${"a".repeat(26)}`) }));
+  await send(readChannel({ kind: "webhook", url: hook.url(`hooks/${"a".repeat(17)}/token`) }));
   await send({ kind: "googlechat", url: hook.url("google") });
   await send({ kind: "telegram", url: hook.url("bot?chat_id=-1&text=hi&parse_mode=HTML") });
   await send({ kind: "teams", url: hook.url("teams") });
@@ -175,7 +174,7 @@ Deno.test("a 200 whose body reports a failure fails, but one with an endless bod
   await writer.close().catch(() => {});
 });
 
-Deno.test("doubtful webhooks that may have worked with 0.6.0 get at most a warning", async () => {
+Deno.test("doubtful webhooks that may work get at most a warning", async () => {
   await using hook = new Webhook();
   assertEquals(parseChannel({ url: "https://hooks.slack.com/triggers/x" }).kind, "slack");
   const monitor = await send({ url: hook.url("api/push/0123456789?status=down") });

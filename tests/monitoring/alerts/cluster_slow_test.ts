@@ -84,16 +84,6 @@ async function loseMembers(folder: string, etcd?: EtcdServer): Promise<void> {
   assertNoUrlShown(site);
 }
 
-/**
- * The format of the latest backup. Version 0.5.0 restores only format 1, so a backup should use
- * format 2 only once it contains alert channels.
- */
-function latestFormat(site: BackupSite): number {
-  const manifest = site.snapshots().findLast(({ part }) => part === "manifest");
-  return JSON.parse(site.restic("dump", "--no-lock", String(manifest?.id), "/manifest.json"))
-    .format;
-}
-
 /** A restored cluster is held (paused), and must send nothing until all of it is resumed. */
 async function restore(folder: string): Promise<void> {
   await using hook = new Webhook();
@@ -102,10 +92,8 @@ async function restore(folder: string): Promise<void> {
   await site.deploy("wiki", 1);
   await site.until("status", /muster alerts add/);
   await site.setUp();
-  assertEquals(latestFormat(site), 1);
   await site.ok("alerts add pulse --heartbeat", hook.url("pulse"));
   await site.ok("backups run");
-  assertEquals(latestFormat(site), 2);
   await site.cluster.kill(site.first);
   await site.ok(`restore --from ${site.repository} --data ${folder}/copy/ada`);
   hook.received.length = 0;

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { assertEquals } from "@std/assert";
-import type { Json, Metric } from "../../../lib/base/core/mod.ts";
+import type { Metric } from "../../../lib/base/core/mod.ts";
 import { SYSTEM_FILES } from "../../../lib/base/io/disk/mod.ts";
 import { OUTAGE_CHECK_MS } from "../../../lib/monitoring/history/limits.ts";
 import type { Mark } from "../../../lib/monitoring/history/mod.ts";
@@ -62,8 +62,8 @@ class Member {
     return marks.map(({ time, text }) => `${Math.floor(time / 1_000)} ${text}`);
   }
 
-  async #ask<Reply>(request: Json): Promise<Reply> {
-    return await this.recorder.answer(request, new AbortController().signal) as Reply;
+  async #ask<Reply>({ range, subject }: { range: Range; subject?: string }): Promise<Reply> {
+    return await this.recorder.answer(range, subject, new AbortController().signal) as Reply;
   }
 }
 

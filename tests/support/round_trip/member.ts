@@ -6,7 +6,7 @@ import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import type { Accepting } from "../../../lib/hosting/apps/agent/mod.ts";
 import { VolumeDisk } from "../../../lib/hosting/apps/volumes/volume_disk.ts";
-import type { Job, Jobs, Saved } from "../../../lib/hosting/backups/member/mod.ts";
+import type { Job, JobResult, Saved } from "../../../lib/hosting/backups/jobs.ts";
 import { ReplayJob } from "../../../lib/hosting/backups/member/replay_job.ts";
 import { VolumeJobs } from "../../../lib/hosting/backups/member/volume_jobs.ts";
 import {
@@ -71,7 +71,7 @@ export interface Member extends AsyncDisposable {
   /** Restores a snapshot. `bytes` overrides the size that the snapshot's tag records. */
   fetch(saved: Saved, bytes?: number): Promise<void>;
   /** Runs a script as the `replay` command on a snapshot, for the time 7 and the position END. */
-  replay(base: Saved, script: string): Promise<Jobs["replay"][1]>;
+  replay(base: Saved, script: string): Promise<JobResult<"replay">>;
 }
 
 /** Creates a member with an empty volume and repository. */

@@ -133,8 +133,14 @@ async function restoreStatus(
   { session, requestMs }: Waiting,
 ): Promise<Pick<BackupStatus, "pending" | "progress">> {
   const patience = { timeoutMs: Math.min(requestMs, BACKUPS_REQUEST_MS) };
-  const status = await session.client.askMaster(BACKUPS_SERVICE, { op: "status" }, patience);
-  return status as unknown as BackupStatus;
+  try {
+    return await BACKUPS_SERVICE
+      .call({ op: "status" }, (service, body) => session.client.askMaster(service, body, patience));
+  } catch (error) {
+    // An unsecured cluster has no backups to fetch from.
+    if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") throw error;
+    return { pending: [], progress: null };
+  }
 }
 
 /** Returns what does not run. None is given up while another starts, which it may need. */

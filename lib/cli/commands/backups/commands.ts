@@ -53,7 +53,7 @@ const listCommand: Command = {
         timeText(run.startedAt),
         formatAge(now - run.startedAt),
         formatBytes(run.bytes),
-        run.id ?? "-",
+        run.id,
         run.cluster === list.cluster ? "this" : run.cluster,
         stateOf(run),
       ].map(sanitize)

@@ -1,12 +1,12 @@
 import {
-  type BackupOperations,
+  type BackupRequest,
   BACKUPS_REQUEST_MS,
   BACKUPS_SERVICE,
   type TaskResults,
   type TaskView,
 } from "../../../hosting/backups/protocol/mod.ts";
 import { FailoverClient } from "../../../messaging/client/mod.ts";
-import { ClusterError, isoTime, type Json } from "../../../base/core/mod.ts";
+import { ClusterError, isoTime } from "../../../base/core/mod.ts";
 import { membersOf } from "../../access/with_client.ts";
 import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG, timeoutOf } from "../../arguments/flag_values.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
@@ -27,7 +27,7 @@ export async function runTask<Op extends keyof TaskResults>(
   args: ParsedArguments,
   context: CommandContext,
   op: Op,
-  fields: { [Name in Exclude<keyof BackupOperations[Op][0], "task">]?: unknown } = {},
+  fields: { [Name in Exclude<keyof BackupRequest<Op>, "op" | "task">]?: unknown } = {},
   signal?: AbortSignal,
 ): Promise<TaskResults[Op]> {
   const ports = context.ports();
@@ -36,8 +36,9 @@ export async function runTask<Op extends keyof TaskResults>(
   const endAt = ports.clock.now() + (withinMs ?? Infinity);
   const patience = { timeoutMs: Math.min(withinMs ?? Infinity, 2 * BACKUPS_REQUEST_MS) };
   await using client = await FailoverClient.connect(ports, membersOf(args), { withinMs });
-  const ask = async (body: object) =>
-    await client.askMaster(BACKUPS_SERVICE, body as Json, patience, TASK_POLL_MS)
+  const ask = async (request: BackupRequest) =>
+    await BACKUPS_SERVICE
+      .call(request, (service, body) => client.askMaster(service, body, patience, TASK_POLL_MS))
       .catch(explained) as TaskView<TaskResults[Op]>;
   const check = op === "restore-volume" ? "muster volume list" : "muster status";
   const isReplay = op === "plan-restore" || op === "plan-replay" || op === "replay";
@@ -82,7 +83,6 @@ function explained(error: unknown): never {
   if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") throw error;
   throw new ClusterError(
     "NOT_SUPPORTED",
-    "Backups need a secured cluster whose members all have this version. muster backup FILE " +
-      "saves the state of any cluster",
+    "Backups need a secured cluster. muster backup FILE saves the state of any cluster",
   );
 }

@@ -129,14 +129,14 @@ export class Cluster {
     return (await this.backupStatus())?.settings?.repository;
   }
 
-  /** The status of backups, unless the cluster's version has none. */
+  /** The status of backups, unless the cluster is unsecured and so has none. */
   async backupStatus(): Promise<BackupStatus | undefined> {
     const { ports, addresses } = this.#target();
     await using client = await FailoverClient.connect(ports, addresses);
     try {
       const patience = { timeoutMs: MACHINE_REQUEST_MS };
-      const status = await client.askMaster(BACKUPS_SERVICE, { op: "status" }, patience);
-      return status as unknown as BackupStatus;
+      return await BACKUPS_SERVICE
+        .call({ op: "status" }, (service, body) => client.askMaster(service, body, patience));
     } catch (error) {
       if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") throw error;
       return undefined;
@@ -157,9 +157,7 @@ export class Cluster {
         timeoutMs: MACHINE_REQUEST_MS,
       });
     } catch (thrown) {
-      const { code, message, retryable } = ClusterError.from(thrown);
-      // An older version has no images.
-      if (code === "UNKNOWN_SERVICE") return;
+      const { message, retryable } = ClusterError.from(thrown);
       const scope = retryable ? "images were not tried" : "the check for container images failed";
       this.session.warn(`${destination}: ${scope}: ${message}`);
     }
@@ -211,7 +209,7 @@ export class Cluster {
     });
   }
 
-  /** The volumes that have a standby. None if the master cannot say, as an old one may not. */
+  /** The volumes that have a standby. None if the master cannot say. */
   async standbyVolumes(): Promise<VolumeView[]> {
     try {
       await using apps = await AppClient.connect(this.#target());

@@ -51,7 +51,7 @@ function alertSummary(reports: Reports, { problems }: ProblemList): Summary {
   const names = report.channels.filter(({ isHeartbeat }) => !isHeartbeat).map(({ name }) => name);
   if (names.length === 0) return off("muster alerts add --help");
   const fault = stateWith(problems.filter(({ subject }) => subject.kind === "channel"));
-  const silences = (report.silences ?? []).filter(({ until }) => until > reports.time);
+  const silences = report.silences.filter(({ until }) => until > reports.time);
   const ofEverything = silences.find(({ subject }) => subject === null);
   if (ofEverything !== undefined) {
     const left = formatAge(ofEverything.until - reports.time);
@@ -61,7 +61,6 @@ function alertSummary(reports: Reports, { problems }: ProblemList): Summary {
   const facts = [`to ${namesText(names)}`];
   const subjects = silences.flatMap(({ subject }) => subject ?? []);
   if (subjects.length > 0) facts.push(`silenced for ${namesText(subjects)}`);
-  if (report.silences === undefined) facts.push("silences not checked");
   return { text: "on", tone: "good", ...fault, detail: facts.join("; ") };
 }
 

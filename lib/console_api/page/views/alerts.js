@@ -1,11 +1,11 @@
 // The alerts that are firing, the channels that they go to, and the silences.
-import { useIsSecured, useQuery } from "../api.js";
+import { useQuery } from "../api.js";
 import { badge, box, card, hint, loaded, table, view, when } from "../components.js";
 import { cli, number, timestamp } from "../format.js";
 import { h } from "../libraries.js";
 import { PastAlerts } from "../marks.js";
 import { emptyState, problemList, useProblems } from "../problems.js";
-import { store } from "../store.js";
+import { isSecured, store } from "../store.js";
 
 /** @import { Query } from "../api.js" */
 /** @import { AlertsView, ChannelView } from "../../../monitoring/alerts/protocol/mod.ts" */
@@ -13,9 +13,8 @@ import { store } from "../store.js";
 
 /** The page. It lists the problems also without a master, which the channels need. */
 export function Alerts() {
-  const isSecured = useIsSecured();
   /** @type {Query<AlertsView>} */
-  const query = useQuery(isSecured === true && "call/muster.alerts", { op: "list" });
+  const query = useQuery(isSecured() && "call/muster.alerts", { op: "list" });
   const hasMaster = store.health?.master !== null;
   const alerts = hasMaster && !query.error ? query.data : undefined;
   const problems = useProblems();
@@ -34,7 +33,7 @@ export function Alerts() {
     card(
       "Channels",
       cli("alerts", "test"),
-      isSecured === false ? box("empty", unsecured) : channels,
+      isSecured() ? channels : box("empty", unsecured),
     ),
     alerts && silencesCard(alerts),
     h(PastAlerts, null),
@@ -64,14 +63,14 @@ function currentList({ problems, missing }, alerts) {
 
 /**
  * @param {Problem} problem
- * @param {AlertsView} alerts A master before 0.7.0 does not say what is firing.
+ * @param {AlertsView} alerts
  */
 function alertBadge({ id, subject: { name, app }, planned }, alerts) {
   const { channels, silences, firing, isHeld } = alerts;
   if (isHeld || channels.every(({ kind }) => kind === "heartbeat")) return badge("not sent");
   if (silences.some(({ subject }) => [null, name, app].includes(subject))) return badge("silenced");
-  if (firing?.some((each) => each.id === id)) return badge("firing");
-  return firing && !planned && badge("pending");
+  if (firing.some((each) => each.id === id)) return badge("firing");
+  return !planned && badge("pending");
 }
 
 /** @param {AlertsView} alerts */

@@ -1,9 +1,9 @@
 // An application's environment variables, and the names of its secrets.
-import { url, useIsSecured, useQuery } from "../api.js";
+import { url, useQuery } from "../api.js";
 import { badge, box, captioned, card, hint, loaded, table, when } from "../components.js";
 import { cli, plainText } from "../format.js";
 import { h } from "../libraries.js";
-import { may } from "../store.js";
+import { isSecured, may } from "../store.js";
 
 /** @import { Query } from "../api.js" */
 /** @import { VariablesView } from "../../../hosting/apps/protocol/mod.ts" */
@@ -12,26 +12,18 @@ import { may } from "../store.js";
 /** @param {{ app: string }} props */
 export function Variables({ app }) {
   const isAllowed = may("deploy", app);
-  const isSecured = useIsSecured();
   /** @type {Query<VariablesView>} */
   const variables = useQuery(isAllowed && url`apps/${app}/variables`);
-  const path = isAllowed && isSecured === true && "call/muster.secrets";
+  const path = isAllowed && isSecured() && "call/muster.secrets";
   /** @type {Query<{ secrets: SecretView[] }>} */
   const stored = useQuery(path, { op: "list", app });
   if (!isAllowed) return box("card empty", `Variables and secrets need the right deploy:${app}`);
   return [
-    card(
-      "Variables",
-      null,
-      // An older member rejects the operation, which it does not know.
-      variables.error?.code === "BAD_REQUEST"
-        ? box("empty", "Showing variables needs Muster 0.7.0 on the members")
-        : loaded(variables, variableList),
-    ),
+    card("Variables", null, loaded(variables, variableList)),
     card(
       "Secrets",
       cli("secret", "list", app),
-      isSecured === false
+      !isSecured()
         ? box("empty", "Secrets need a secured cluster")
         : loaded(stored, ({ secrets }) => secretTable(app, secrets, variables.data?.programs)),
     ),

@@ -1,8 +1,9 @@
 // An application's volumes, the members that hold them, and their backups.
-import { useIsSecured, useQuery } from "../api.js";
+import { useQuery } from "../api.js";
 import { badge, box, card, facts, memberLink, table, when } from "../components.js";
 import { bytes, cli, duration, latency, timestamp } from "../format.js";
 import { h } from "../libraries.js";
+import { isSecured } from "../store.js";
 
 /** @import { Query } from "../api.js" */
 /** @import { BackupStatus, VolumeBackup } from "../../../hosting/backups/protocol/mod.ts" */
@@ -18,11 +19,8 @@ const KINDS = {
 
 /** @param {{ volumes: readonly VolumeView[], problems: readonly Problem[] }} props */
 export function Volumes({ volumes, problems }) {
-  const isSecured = useIsSecured();
   /** @type {Query<BackupStatus>} */
-  const { data: status } = useQuery(isSecured === true && "call/muster.backups", {
-    op: "status",
-  });
+  const { data: status } = useQuery(isSecured() && "call/muster.backups", { op: "status" });
   const backupOf = (/** @type {VolumeView} */ { app, name }) =>
     status?.volumes.find((each) => each.app === app && each.name === name);
   const copied = volumes.find(({ standby }) => standby);

@@ -116,7 +116,7 @@ function crashesOf(workers) {
 }
 
 /**
- * Members before 0.6 report only the memory of each worker.
+ * The sum of its workers' memory stands in until the program has been measured.
  *
  * @param {MemberProgram} program
  */

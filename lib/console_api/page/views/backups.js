@@ -1,9 +1,9 @@
 // The cluster's scheduled backups: their settings, what they hold, and what can be restored.
-import { url, useIsSecured, useQuery } from "../api.js";
+import { url, useQuery } from "../api.js";
 import { badge, box, card, facts, hint, link, loaded, table, view, when } from "../components.js";
 import { bytes, cli, duration, percent, plainText, timestamp } from "../format.js";
 import { h, useState } from "../libraries.js";
-import { may, store } from "../store.js";
+import { isSecured, may, store } from "../store.js";
 import { backupAge } from "./app_volumes.js";
 import { periodList } from "./databases.js";
 
@@ -23,15 +23,14 @@ const MILD_FAULTS = ["none", "note", "prune"];
 
 /** The page. Its status comes from the master's records, without asking the repository. */
 export function Backups() {
-  const isSecured = useIsSecured();
   /** @type {Query<BackupStatus>} */
-  const status = useQuery(isSecured === true && "call/muster.backups", { op: "status" });
+  const status = useQuery(isSecured() && "call/muster.backups", { op: "status" });
   const unsecured = hint(
     "Scheduled backups need a secured cluster. To save this one's state to a file:",
     cli("backup", "FILE"),
   );
   const page = { title: "Backups" };
-  if (isSecured === false) return view(page, box("card empty", unsecured));
+  if (!isSecured()) return view(page, box("card empty", unsecured));
   if (store.health?.master === null) {
     return view(page, box("card empty", "Backups cannot be shown while there is no master"));
   }

@@ -40,11 +40,7 @@ export function Databases({ name }) {
 /** @param {AppView} app */
 function isServer(app) {
   const live = app.releases.find((release) => release.number === app.live);
-  // A master before 0.8.0 sends no kind, and only the message marks a database's release.
-  const isPostgres = live?.kind
-    ? live.kind === "postgres"
-    : live?.message.startsWith("muster postgres");
-  return isPostgres && copiesOf(app) !== undefined;
+  return live?.kind === "postgres" && copiesOf(app) !== undefined;
 }
 
 /** @param {AppView} app */
@@ -63,11 +59,9 @@ function Server({ server }) {
   /** @type {Query<BackupStatus>} */
   const backups = useQuery("call/muster.backups", { op: "status" });
   return [
-    problems.map(({ volume, message }) => {
-      // A master before 0.8.0 names the volume only in the message.
-      const text = volume ? `${name}: ${volume.message}` : message.replace(/^Volume data/, name);
-      return box("notice doubtful", text);
-    }),
+    problems.map(({ volume, message }) =>
+      box("notice doubtful", volume ? `${name}: ${volume.message}` : message)
+    ),
     card(
       `Databases on ${name}`,
       cli("postgres", "status", name),

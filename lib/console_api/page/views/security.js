@@ -27,7 +27,7 @@ export function Security() {
     card(
       "Your access",
       null,
-      principal ? facts({ Principal: principal, Rights: rules?.join(", ") }) : box("empty", open),
+      principal ? facts({ Principal: principal, Rights: rules.join(", ") }) : box("empty", open),
     ),
     principal && may("admin") && h(Credentials, null),
   );

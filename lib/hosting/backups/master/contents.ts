@@ -1,14 +1,15 @@
 import { backupCommandOf } from "../../apps/config/mod.ts";
 import { type AppRecord, releaseOf, rolloutOf } from "../../apps/mod.ts";
 import { ClusterError, RESERVED_TAG_PREFIX } from "../../../base/core/mod.ts";
-import { ALERTS_OWNER, CLUSTER_OWNER, type ExportedSecret } from "../../secrets/mod.ts";
+import { CLUSTER_OWNER, type ExportedSecret } from "../../secrets/mod.ts";
 import { CONCURRENT_COMMANDS } from "../limits.ts";
-import type { Saved } from "../member/mod.ts";
+import type { Saved } from "../jobs.ts";
 import type { BackedUpMember, Omission } from "../protocol/mod.ts";
 import {
   IMAGE_USERS_TAG,
   type Manifest,
   MANIFEST_FILE,
+  MANIFEST_FORMAT,
   partReference,
   reasonOf,
   releasePart,
@@ -48,8 +49,6 @@ export class RunContents {
   /** For each part without a snapshot, the reason. */
   readonly #missed = new Map<string, string>();
   readonly #leftOut: Omission[] = [];
-  /** The ids of the members whose version is newer than 0.5.0. */
-  readonly #upgraded = new Set<string>();
   /** How many volumes the last interim manifest has. */
   #interimVolumes = 0;
   readonly #notes: string[] = [];
@@ -83,7 +82,7 @@ export class RunContents {
     const volumes = apps.flatMap(volumesOf);
     const wanted = volumes.filter(({ leftOut }) => leftOut === undefined);
     const inventory: Inventory = {
-      format: formatOf(wanted, secrets),
+      format: MANIFEST_FORMAT,
       ...about,
       members,
       secrets,
@@ -128,7 +127,7 @@ export class RunContents {
 
   /**
    * Has the members delete the downloads of failed restores, unless a restore is in progress.
-   * Errors are ignored: version 0.5.0 lacks this job, and keeps the files until it is upgraded.
+   * Errors are ignored, since the next run asks again.
    */
   async #discardFetched(): Promise<void> {
     const { dependencies, voters } = this.#session;
@@ -149,7 +148,6 @@ export class RunContents {
         if (described && described.versionProblem) {
           this.#notes.push(`On ${name}, ${described.versionProblem}`);
         }
-        if (described && described.revision !== undefined) this.#upgraded.add(id);
         const own = Object.entries(tags).filter(([key]) => !key.startsWith(RESERVED_TAG_PREFIX));
         const packages = described ? described.packages : [];
         return {
@@ -165,7 +163,7 @@ export class RunContents {
 
   async #saveRelease(part: string, record: AppRecord): Promise<Saved> {
     const known = this.#previous?.parts.get(part);
-    const request = { record, known, tags: this.#tags(part), upgraded: this.#upgraded };
+    const request = { record, known, tags: this.#tags(part) };
     const { missed, leftOut, ...saved } = await saveReleases(this.#session, request);
     for (const { part, reason } of missed) this.#miss(part, reason);
     this.#leftOut.push(...leftOut);
@@ -183,13 +181,13 @@ export class RunContents {
         .finally(() => interim = undefined);
     };
     const byHolder = Map.groupBy(volumes, ({ volume }) => volume.holder?.id ?? "");
-    await Promise.all([...byHolder].map(([holder, own]) => {
+    await Promise.all([...byHolder.values()].map((own) => {
       const queue = own.map((each) => ({
         hasCommand: Boolean(backupCommandOf(each.options)),
         save: (isConcurrent: boolean) =>
           this.#attempt(partOf(each), (part) => this.#saveVolume(part, each, isConcurrent)),
       }));
-      return saveInTurn(clock, queue, this.#upgraded.has(holder) ? CONCURRENT_COMMANDS : 1, onSlow);
+      return saveInTurn(clock, queue, CONCURRENT_COMMANDS, onSlow);
     }));
     await interim;
   }
@@ -270,14 +268,6 @@ export class RunContents {
     const { cluster } = this.#session.dependencies;
     return [format, ...tagsOf({ cluster, run: this.#run.number, part, ...more })];
   }
-}
-
-function formatOf(
-  volumes: readonly RecordedVolume[],
-  secrets: readonly ExportedSecret[],
-): Manifest["format"] {
-  if (volumes.some(({ volume }) => volume.hasImageUsers)) return 3;
-  return secrets.some(({ app }) => app === ALERTS_OWNER) ? 2 : 1;
 }
 
 function partOf({ app, name }: RecordedVolume): string {

@@ -4,13 +4,7 @@
  */
 import { sleep } from "../../../base/core/mod.ts";
 import { BACKUPS_TICK_MS } from "../limits.ts";
-import {
-  type BackupRequest,
-  type PendingPart,
-  type Progress,
-  REPOSITORY_ACCESS,
-  type TaskView,
-} from "../protocol/mod.ts";
+import type { BackupRequest, PendingPart, Progress, TaskView } from "../protocol/mod.ts";
 import type { RecoveryOrder } from "../repository/mod.ts";
 import { type ArchiveState, isRunDue } from "../status.ts";
 import { Archives } from "./archives/mod.ts";
@@ -88,7 +82,6 @@ export class BackupMaster {
 
   /** Takes the repository from which to restore the cluster. Returns whether that is recorded. */
   recover(order: RecoveryOrder): boolean {
-    REPOSITORY_ACCESS(order.access, "access");
     this.#recovery.order = order;
     return this.#recovery.hasBegun;
   }

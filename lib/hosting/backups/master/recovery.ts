@@ -2,7 +2,6 @@ import { type NamedMember, releaseOf } from "../../apps/mod.ts";
 import { DEPLOYS_TAG } from "../../apps/protocol/mod.ts";
 import { copyOn, named } from "../../apps/volumes/mod.ts";
 import { backoffMs, isLive, type Millis } from "../../../base/core/mod.ts";
-import { ALERTS_OWNER } from "../../secrets/mod.ts";
 import { NO_RUNS, scheduleOf } from "../backups_table.ts";
 import { LONGEST_RECOVERY_RETRY_MS, RECOVERY_RETRY_MS } from "../limits.ts";
 import type { PendingPart, RepositoryAccess } from "../protocol/mod.ts";
@@ -115,7 +114,6 @@ export class Recovery {
     if (run === undefined) throw new Error(problem);
     const manifest = await readManifest(session.restic, run.manifest);
     const { secrets, certificates, ancestors } = manifest;
-    if (secrets.some(({ app }) => app === ALERTS_OWNER)) await dependencies.alerts.enable();
     if (!dependencies.hold.isHeld) {
       throw new Error("muster resume --force has given up the recovery");
     }

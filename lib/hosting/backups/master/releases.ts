@@ -6,9 +6,9 @@
  * its releases, including the earlier ones that a rollback may need.
  */
 import { type AppRecord, releaseOf } from "../../apps/mod.ts";
-import type { Saved, SavedReleases } from "../member/mod.ts";
+import type { Saved, SavedReleases } from "../jobs.ts";
 import type { Omission } from "../protocol/mod.ts";
-import { isChecked, releasePart, type Snapshot, tagged, tagsOf } from "../repository/mod.ts";
+import { releasePart, type Snapshot, tagged, tagsOf } from "../repository/mod.ts";
 import type { Session } from "./session.ts";
 
 /** What a run knows when it stores an application's releases. */
@@ -17,11 +17,6 @@ interface ReleasesRequest {
   /** The previous run's snapshot of the releases. It is reused if it holds all the current ones. */
   readonly known: Snapshot | undefined;
   readonly tags: readonly string[];
-  /**
-   * The ids of the members that run a Muster newer than 0.5.0. Only they fetch and verify earlier
-   * releases.
-   */
-  readonly upgraded: ReadonlySet<string>;
 }
 
 /** The snapshot, and the earlier releases that it lacks. */
@@ -38,7 +33,7 @@ interface StoredReleases extends Saved {
 /** Has one member store the live release, and those that are kept for a rollback. */
 export async function saveReleases(
   session: Session,
-  { record, known, tags, upgraded }: ReleasesRequest,
+  { record, known, tags }: ReleasesRequest,
 ): Promise<StoredReleases> {
   const { files } = releaseOf(record, record.live) as AppRecord["releases"][number];
   const earlier = record.releases.filter((each) => each.wasLive && each.files.id !== files.id);
@@ -50,26 +45,20 @@ export async function saveReleases(
   const part = releasePart(record.name);
   const hosts = (await session.dependencies.apps.onMaster()).driver.roster.hosts();
   const present = hosts.filter(({ isPresent }) => isPresent);
-  const candidates = present.filter(({ isTrusted }) => isTrusted)
-    .sort((a, b) => Number(upgraded.has(b.id)) - Number(upgraded.has(a.id)));
+  const candidates = present.filter(({ isTrusted }) => isTrusted);
   const areAllMembersUp = present.length === hosts.length;
   let failure: unknown = "no member that has its files is up";
   for (const host of candidates) {
-    const isUpgraded = upgraded.has(host.id);
     try {
       const saved = await session.ask(host, {
         op: "save-release",
         app: record.name,
         files,
-        tags: [
-          ...tags,
-          ...tagsOf({ files: files.id, bytes: files.bytes, ...!isUpgraded && { kept } }),
-        ],
+        tags: [...tags, ...tagsOf({ files: files.id, bytes: files.bytes })],
         sources: present.map(({ id }) => id),
-        ...isUpgraded && { earlier: earlier.map((each) => each.files) },
+        earlier: earlier.map((each) => each.files),
       }, part);
-      const reply = isUpgraded ? saved : { snapshot: saved.snapshot };
-      return outcomeOf(reply, part, earlier, areAllMembersUp);
+      return outcomeOf(saved, part, earlier, areAllMembersUp);
     } catch (error) {
       failure = error;
     }
@@ -77,9 +66,9 @@ export async function saveReleases(
   throw failure;
 }
 
-/** Whether a snapshot has the same live release, and is known to hold all the kept ones. */
+/** Whether a snapshot has the same live release, and holds all the kept ones. */
 function isReusable(snapshot: Snapshot, liveId: string, keptIds: readonly string[]): boolean {
-  return isChecked(snapshot) && tagged(snapshot, "files")[0] === liveId &&
+  return tagged(snapshot, "files")[0] === liveId &&
     keptIds.every((id) => tagged(snapshot, "kept").includes(id));
 }
 
@@ -94,11 +83,8 @@ function outcomeOf(
   areAllMembersUp: boolean,
 ): StoredReleases {
   const outcome: StoredReleases = { snapshot, missed: [], leftOut: [] };
-  if (lacking === undefined && earlier.length > 0) {
-    return { ...outcome, note: "earlier releases may be missing until the members are upgraded" };
-  }
   for (const { number, files } of earlier) {
-    const lack = lacking?.find(({ id }) => id === files.id);
+    const lack = lacking.find(({ id }) => id === files.id);
     if (lack === undefined) continue;
     const isLost = lack.isUnavailable && areAllMembersUp;
     const omissions = isLost ? outcome.leftOut : outcome.missed;

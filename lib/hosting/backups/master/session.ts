@@ -1,15 +1,15 @@
 import type { NamedMember } from "../../apps/mod.ts";
-import { ClusterError, isLive, type Json, retry, supersededOf } from "../../../base/core/mod.ts";
+import { ClusterError, isLive, retry, supersededOf } from "../../../base/core/mod.ts";
 import type { Member } from "../../../cluster/membership/swim/mod.ts";
 import type { NodeContext } from "../../../base/part/mod.ts";
 import { CLUSTER_OWNER } from "../../secrets/mod.ts";
 import type { AgreedTable } from "../../../cluster/state/mod.ts";
 import { openStream } from "../../../base/streams/mod.ts";
 import type { BackupRecord, BackupSettings, BackupsTable, BackupsWrite } from "../backups_table.ts";
-import { BACKUP_JOBS_SERVICE, type BackupsParts } from "../dependencies.ts";
+import type { BackupsParts } from "../dependencies.ts";
 import { decodeProgress, type ProgressChunk } from "../job_progress.ts";
 import { LOCK_RETRY_MS, PROGRESS_MS, REPOSITORY_LOCK_MS } from "../limits.ts";
-import type { Job, Jobs } from "../member/mod.ts";
+import { BACKUP_JOBS_SERVICE, type Job, type JobResult } from "../jobs.ts";
 import type { RepositoryAccess } from "../protocol/mod.ts";
 import { isFault, Restic, type ResticHost } from "../repository/mod.ts";
 import type { Archiving } from "./archiving.ts";
@@ -118,29 +118,33 @@ export class Session {
     job: Given,
     step?: string,
     onReplay?: () => void,
-  ): Promise<Jobs[Given["op"]][1]> {
+  ): Promise<JobResult<Given["op"]>> {
     const { keys, rpc, node: { ports: { clock } } } = this.dependencies;
     const { signal, tell } = this.task;
     try {
       if (keys.isCompromised) throw new Error("the compromised CA is still being replaced");
       if (!keys.mayVote(id)) throw new Error("only a member that may vote can use the repository");
-      const body = { ...job, access: this.#access } as unknown as Json;
+      const request = { ...job as Job, access: this.#access };
       await using stream = openStream({ signal }, (all) => {
         // Without a clock, a stream to this member itself would get no credit.
-        all.pipe.watchIdle(clock, BACKUP_JOBS_SERVICE);
-        return rpc.client.call(id, { service: BACKUP_JOBS_SERVICE, body, ...all });
+        all.pipe.watchIdle(clock, BACKUP_JOBS_SERVICE.name);
+        return BACKUP_JOBS_SERVICE.call(
+          request,
+          (service, body) => rpc.client.call(id, { service, body, ...all }),
+        );
       });
       for await (const chunk of stream) {
         const progress = decodeProgress(chunk as ProgressChunk);
         if (progress.phase === "replay") onReplay?.();
         else if (step) tell(step, progress.bytes, progress.totalBytes);
       }
-      return await stream.result as Jobs[Given["op"]][1];
+      return await stream.result as JobResult<Given["op"]>;
     } catch (error) {
       signal.throwIfAborted();
-      const { code, message, details: { fault } = {} } = ClusterError.from(error);
-      const why = code === "UNKNOWN_SERVICE" ? "its version has no backups: upgrade it" : message;
-      throw new ClusterError("FAILED", `on ${name}, ${why}`, { details: { fault: fault ?? null } });
+      const { message, details: { fault } = {} } = ClusterError.from(error);
+      throw new ClusterError("FAILED", `on ${name}, ${message}`, {
+        details: { fault: fault ?? null },
+      });
     }
   }
 

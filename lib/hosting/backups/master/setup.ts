@@ -1,14 +1,7 @@
 import { posix } from "node:path";
-import {
-  badRequest,
-  ClusterError,
-  isLive,
-  isWithin,
-  messageOf,
-  sleep,
-} from "../../../base/core/mod.ts";
-import { BACKUPS_TABLE, DEFAULT_RETENTION, NO_RUNS, scheduleOf } from "../backups_table.ts";
-import { BACKUP_INTERVAL_MS, KEPT_ADDRESSES, NEW_LEARNER_MS } from "../limits.ts";
+import { badRequest, ClusterError, isLive, isWithin, messageOf } from "../../../base/core/mod.ts";
+import { DEFAULT_RETENTION, NO_RUNS, scheduleOf } from "../backups_table.ts";
+import { BACKUP_INTERVAL_MS, KEPT_ADDRESSES } from "../limits.ts";
 import {
   type BackupRequest,
   type RepositoryAccess,
@@ -35,7 +28,6 @@ export async function setUp(
   request: BackupRequest<"setup">,
   recovery: Recovery,
 ): Promise<TaskResults["setup"]> {
-  await checkVersions(dependencies);
   if (request.access !== undefined) await recovery.beginWith(task, request.access);
   const { settings, lastSchedule } = (await dependencies.table.read()).record;
   const before = settings ?? lastSchedule;
@@ -97,16 +89,6 @@ function usedAddresses({ table }: BackupsDependencies): string[] {
 
 function normalized(address: string): string {
   return posix.normalize(`${shownAddress(address)}/`);
-}
-
-/** A new learner counts as too old until it answers, and clients do not repeat a failed task. */
-async function checkVersions({ state: { log }, node, over }: BackupsDependencies): Promise<void> {
-  try {
-    log?.checkKnown(BACKUPS_TABLE);
-  } catch {
-    await sleep(node.ports.clock, NEW_LEARNER_MS, over);
-    log?.checkKnown(BACKUPS_TABLE);
-  }
 }
 
 /** Opens or creates a repository. Without a password, it only checks that there is none yet. */

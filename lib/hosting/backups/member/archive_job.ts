@@ -14,7 +14,7 @@ import {
   tagsOf,
 } from "../repository/mod.ts";
 import { parseFlushReport } from "./archive_reports.ts";
-import type { Job, SavedArchive } from "./jobs.ts";
+import type { Job, SavedArchive } from "../jobs.ts";
 
 /**
  * Stores a volume's *archive* (log files, such as PostgreSQL's WAL) in the backup repository. The

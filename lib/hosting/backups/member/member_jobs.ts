@@ -1,11 +1,12 @@
 import type { Accepting } from "../../apps/agent/mod.ts";
 import { discardRestored } from "../../apps/volumes/mod.ts";
-import { ClusterError, type Json, sleep } from "../../../base/core/mod.ts";
+import { ClusterError, sleep } from "../../../base/core/mod.ts";
+import { BACKUP_JOBS_REVISION, hasUnverifiedTags } from "../../../base/previous_release/mod.ts";
 import type { ServedCall } from "../../../base/rpc/mod.ts";
 import { ChunkWriter } from "../../../base/streams/mod.ts";
 import { encodeProgress, type JobProgress } from "../job_progress.ts";
 import { PROGRESS_MS } from "../limits.ts";
-import { REPOSITORY_ACCESS, type RepositoryAccess } from "../protocol/mod.ts";
+import type { RepositoryAccess } from "../protocol/mod.ts";
 import {
   type OnProgress,
   readSmallFile,
@@ -15,7 +16,7 @@ import {
   tagsOf,
 } from "../repository/mod.ts";
 import { ArchiveJob } from "./archive_job.ts";
-import type { Description, Job, LackingRelease, SavedArchive, SavedReleases } from "./jobs.ts";
+import type { Description, Job, LackingRelease, SavedArchive, SavedReleases } from "../jobs.ts";
 import { ReplayJob } from "./replay_job.ts";
 import { VolumeJobs } from "./volume_jobs.ts";
 
@@ -43,9 +44,11 @@ export class MemberJobs {
   }
 
   /** Runs a job, and streams its progress. */
-  async serve(body: Json, { pipe }: ServedCall, given: AbortSignal): Promise<Json> {
-    const { access, ...job } = body as unknown as Job & { access: RepositoryAccess };
-    REPOSITORY_ACCESS(access, "access");
+  async serve(
+    { access, ...job }: Job & { access: RepositoryAccess },
+    { pipe }: ServedCall,
+    given: AbortSignal,
+  ): Promise<object> {
     if (pipe === undefined) throw new ClusterError("BAD_REQUEST", "A job needs a stream");
     const own = new AbortController();
     const signal = AbortSignal.any([given, own.signal]);
@@ -60,11 +63,11 @@ export class MemberJobs {
     report().catch((error) => own.abort(error));
     const perform = () => this.#perform(job, access, signal, (now) => progress = now);
     try {
-      if (INDEPENDENT_JOBS.includes(job.op)) return await perform() as Json;
+      if (INDEPENDENT_JOBS.includes(job.op)) return await perform();
       const isConcurrent = job.op === "save-volume" && job.isConcurrent;
       const result = isConcurrent ? perform() : this.#endOpenJobs().then(perform);
       this.#open.set(own, result);
-      return await result as Json;
+      return await result;
     } catch (error) {
       const { details } = ClusterError.from(error);
       throw new ClusterError("FAILED", reasonOf(error), { ...details && { details } });
@@ -94,12 +97,11 @@ export class MemberJobs {
       case "discard-fetched":
         return await this.#discardFetched() ?? {};
       case "describe":
-        // A master of 0.5.0 asks for both jobs in one request.
-        if ("tidies" in job && job.tidies) await this.#discardFetched();
         return await this.#describe(restic);
       case "prove": {
         const { id } = await restic.identify();
-        const snapshot = job.tags && await restic.store("probe", job.tags, [new Uint8Array(1)]);
+        const snapshot = job.tags &&
+          await restic.store("probe", [...job.tags], [new Uint8Array(1)]);
         return { id, ...snapshot && { snapshot } };
       }
       case "unlock":
@@ -117,8 +119,6 @@ export class MemberJobs {
       case "replay":
         return await new ReplayJob(this.#host, access, this.#accepted(), signal)
           .run(job, progress, () => report({ phase: "replay" }));
-      default:
-        throw new Error("its version lacks that job: upgrade it");
     }
   }
 
@@ -127,7 +127,7 @@ export class MemberJobs {
     const listed = await readSmallFile(this.#host.files, PACKAGES_FILE).catch(() => "");
     const servers = await readSmallFile(this.#host.files, SERVERS_FILE).catch(() => undefined);
     return {
-      revision: 2,
+      ...BACKUP_JOBS_REVISION,
       packages: listed.match(/\S+/g) ?? [],
       ...servers !== undefined && { servers: servers.match(/\S+/g) ?? [] },
       ...versionProblem && { versionProblem },
@@ -136,7 +136,7 @@ export class MemberJobs {
 
   /** No program can write `objects`, so this needs no sandbox. */
   async #saveRelease(
-    { app, files: live, tags, earlier, sources = [] }: Job<"save-release">,
+    { app, files: live, tags, earlier = [], sources }: Job<"save-release">,
     restic: Restic,
     signal: AbortSignal,
     progress: OnProgress,
@@ -146,7 +146,7 @@ export class MemberJobs {
     const directory = await files.verify(app, live, signal, soundLayers);
     const held = [live];
     const lacking: LackingRelease[] = [];
-    for (const release of earlier ?? []) {
+    for (const release of earlier) {
       const obtain = async () => {
         // A member has only the releases that were live since it joined.
         await files.fetch(app, release, { sources, signal });
@@ -162,7 +162,9 @@ export class MemberJobs {
         lacking.push({ id: release.id, reason: reasonOf(error), isUnavailable });
       }
     }
-    const checked = earlier ? tagsOf({ kept: held.map(({ id }) => id), checked: 1 }) : [];
+    const checked = hasUnverifiedTags(tags)
+      ? []
+      : tagsOf({ kept: held.map(({ id }) => id), checked: 1 });
     const source = { directory, paths: ["objects"] };
     const snapshot = await restic.backUp(source, [...tags, ...checked], progress);
     for (const release of held) {

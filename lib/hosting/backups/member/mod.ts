@@ -3,8 +3,7 @@
  *
  * | owns                                    | file                 |
  * |-----------------------------------------|----------------------|
- * | the requests                            | `jobs.ts`            |
- * | serving them, and the files of releases | `member_jobs.ts`     |
+ * | serving jobs, and the files of releases | `member_jobs.ts`     |
  * | backing up and fetching a volume        | `volume_jobs.ts`     |
  * | consistent copies of changing files     | `consistency/`       |
  * | the pipelines of a `backup` command     | `pipefail.ts`        |
@@ -16,5 +15,4 @@
  *
  * @module
  */
-export type * from "./jobs.ts";
 export { MemberJobs } from "./member_jobs.ts";

@@ -1,6 +1,6 @@
 /** Tells the operator where a volume's backup may differ from the volume. */
 import type { ConsistencyReports } from "./consistency/mod.ts";
-import type { Saved } from "./jobs.ts";
+import type { Saved } from "../jobs.ts";
 
 /** The result of a backup job: its snapshot, and the non-empty notes joined into one line. */
 export function savedWith(snapshot: string, notes: readonly (string | undefined)[]): Saved {

@@ -3,7 +3,7 @@ import { ClusterError, messageOf } from "../../../base/core/mod.ts";
 import { REPLAY_MS, REPLAY_SPARE_BYTES } from "../limits.ts";
 import type { RepositoryAccess } from "../protocol/mod.ts";
 import { type OnProgress, Restic, type ResticHost } from "../repository/mod.ts";
-import type { Job, Jobs } from "./jobs.ts";
+import type { Job, JobResult } from "../jobs.ts";
 import { withRoom } from "./room.ts";
 import { VolumeJobs } from "./volume_jobs.ts";
 
@@ -35,7 +35,7 @@ export class ReplayJob {
     job: Job<"replay">,
     progress: OnProgress,
     onFetched: () => void,
-  ): Promise<Jobs["replay"][1]> {
+  ): Promise<JobResult<"replay">> {
     const { disk, disk: { files } } = this.#member.held;
     await using scratch = await disk.scratch();
     const out = `${scratch.path}/out`;

@@ -12,6 +12,7 @@ import {
   type VolumeDisk,
 } from "../../apps/volumes/mod.ts";
 import { formatAge, type ImageUser, messageOf } from "../../../base/core/mod.ts";
+import { sizeToRestore } from "../../../base/migrations/backups/mod.ts";
 import { ownExecutable } from "../../web/mod.ts";
 import { CONSISTENCY_MS, VOLUME_READS } from "../limits.ts";
 import type { RepositoryAccess } from "../protocol/mod.ts";
@@ -25,7 +26,7 @@ import {
 } from "../repository/mod.ts";
 import { BASE_FILE, parseBaseReport } from "./archive_reports.ts";
 import { CONSISTENCY_SOURCE, type ConsistencyReports } from "./consistency/mod.ts";
-import type { Job, Saved } from "./jobs.ts";
+import type { Job, Saved } from "../jobs.ts";
 import { changesNote, notesOf, savedWith } from "./notes.ts";
 import { NO_PIPEFAIL, withPipefail } from "./pipefail.ts";
 import { noSpaceMessage, type RoomGuard, withRoom } from "./room.ts";
@@ -119,12 +120,12 @@ export class VolumeJobs {
     this.#hasImageUsers = kind.hasImageUsers === true;
   }
 
-  async #download(snapshot: string, bytes: number, directory: string): Promise<void> {
+  async #download(snapshot: string, recorded: number, directory: string): Promise<void> {
     const restic = this.#restic;
     const room = this.#disk.files.room(directory) ?? Infinity;
     const isSparse = await restic.canRestoreSparse();
-    // Version 0.5.0 counted every hard link in `bytes`.
-    const withHoles = isSparse && bytes <= room ? bytes : await restic.restoreSize(snapshot);
+    const bytes = await sizeToRestore(recorded, room, () => restic.restoreSize(snapshot));
+    const withHoles = isSparse ? bytes : await restic.restoreSize(snapshot);
     if (bytes <= room && withHoles > room) {
       throw new Error(
         `${noSpaceMessage(withHoles)}: restic 0.15 or later needs less for sparse files`,

@@ -1,16 +1,13 @@
-import type { Need } from "../../../base/core/mod.ts";
 import {
   array,
   boolean,
   integer,
   matching,
-  needsOfOperation,
   object,
   operation,
   reply,
-  requestsOf,
-  type Signatures,
-  tagged,
+  type RequestOf,
+  tableService,
 } from "../../../base/core/shapes/mod.ts";
 import { RESTORED_PARTS } from "../../apps/protocol/mod.ts";
 import { REPOSITORY_ACCESS } from "./access.ts";
@@ -23,8 +20,6 @@ import {
 } from "./limits.ts";
 import type { BackupStatus, TaskView } from "./views.ts";
 
-/** The service for backups, which only the members of a secured cluster have. */
-export const BACKUPS_SERVICE = "muster.backups";
 /** What is said of a cluster that has applications, and no repository. */
 export const NO_BACKUPS = "The applications have no backups: see muster backups setup --help";
 /** The id of a run: the end of its cluster's id, and its number. */
@@ -142,23 +137,14 @@ export const BACKUP_OPERATIONS = {
   }),
 };
 
-/** Every operation by name, as a pair of its arguments and its reply. */
-export type BackupOperations = Signatures<typeof BACKUP_OPERATIONS>;
+/** The service for backups, which only the members of a secured cluster have. */
+export const BACKUPS_SERVICE = tableService(
+  "muster.backups",
+  { from: "anyone", token: "direct" },
+  BACKUP_OPERATIONS,
+);
 
 /** A request, as it travels. */
-export type BackupRequest<Op extends keyof BackupOperations = keyof BackupOperations> = {
-  [Name in Op]: { op: Name } & BackupOperations[Name][0];
-}[Op];
-
-const anyRequest = tagged("op", requestsOf(BACKUP_OPERATIONS));
-
-/** Validates a request, or throws `BAD_REQUEST`. */
-export function parseBackupRequest(body: unknown): BackupRequest {
-  anyRequest(body, BACKUPS_SERVICE);
-  return body as BackupRequest;
-}
-
-/** The rights that a request needs. */
-export function needsOfBackupRequest(request: BackupRequest): Need[] {
-  return needsOfOperation(BACKUP_OPERATIONS[request.op], request);
-}
+export type BackupRequest<
+  Op extends keyof typeof BACKUP_OPERATIONS = keyof typeof BACKUP_OPERATIONS,
+> = Extract<RequestOf<typeof BACKUPS_SERVICE>, { op: Op }>;

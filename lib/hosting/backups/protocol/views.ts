@@ -60,8 +60,8 @@ export interface RunReport {
 
 /** A run in the repository. */
 export interface RunView {
-  /** The id by which `--backup` selects the run. Absent before 0.6.0. */
-  readonly id?: string;
+  /** The id by which `--backup` selects the run. */
+  readonly id: string;
   /** Set if the run has expired, and only `parts` are kept, because they have no later backup. */
   readonly isTrimmed?: true;
   /** The id of the cluster that made it. */
@@ -171,8 +171,8 @@ export interface BackupStatus {
   readonly archives?: readonly ArchiveView[];
   /** What needs attention, one line each. It includes that applications have no backup. */
   readonly problems: readonly string[];
-  /** The same problems, each with its kind. Absent before 0.6.0. */
-  readonly faults?: readonly BackupFault[];
+  /** The same problems, each with its kind. */
+  readonly faults: readonly BackupFault[];
   /** Empty except in a cluster from `restore --from` that is still fetching its data. */
   readonly pending: readonly PendingPart[];
 }
@@ -243,7 +243,7 @@ export interface BackedUpMember {
   readonly mayVote: boolean;
   /** The system packages of `muster machine --install`. */
   readonly packages: readonly string[];
-  /** The packages' own servers that are enabled. Absent if unknown, as before 0.7.0. */
+  /** The packages' own servers that are enabled. Absent if the member did not say. */
   readonly servers?: readonly string[];
 }
 

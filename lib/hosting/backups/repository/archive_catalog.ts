@@ -10,7 +10,7 @@
 import { isJsonObject } from "../../../base/core/mod.ts";
 import { runsOf, type Snapshot, tagged, taggedNumber } from "./catalog.ts";
 
-/** Tags an archive's snapshots. If they had the tag of runs, version 0.6.0 would delete them. */
+/** Tags an archive's snapshots. They have their own retention, so they lack the tag of runs. */
 export const ARCHIVE_TAG = "muster-archive-1";
 /** The only directory in such a snapshot, whatever its name in the volume. */
 export const ARCHIVE_DIRECTORY = "archive";

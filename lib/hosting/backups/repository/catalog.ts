@@ -12,11 +12,12 @@
  * Until the next deletion, a run can have several manifests, of which one counts.
  */
 import { isJsonObject } from "../../../base/core/mod.ts";
+import { upgradeSnapshotTags } from "../../../base/migrations/backups/mod.ts";
 import type { RunView } from "../protocol/mod.ts";
 
 /** Marks the snapshots of this format. Any others in the repository are ignored. */
 export const TAG = "muster-1";
-/** Replaces it if only the user pool can restore the owners, so older versions ignore those. */
+/** Replaces it if only the user pool can restore the owners. */
 export const IMAGE_USERS_TAG = "muster-users-1";
 /** The latest time that a manifest can have, which is still a valid date. */
 const LATEST_TIME = 2 ** 48;
@@ -100,13 +101,6 @@ export function taggedNumber(snapshot: Pick<Snapshot, "tags">, name: string): nu
   return Number(tagged(snapshot, name).find((value) => /^\d{1,15}$/.test(value)) ?? 0);
 }
 
-/** Whether a snapshot of releases is known to hold all that its `kept` tags name. */
-export function isChecked(snapshot: Snapshot): boolean {
-  const [live] = tagged(snapshot, "files");
-  return taggedNumber(snapshot, "checked") === 1 ||
-    tagged(snapshot, "kept").every((id) => id === live);
-}
-
 /** The value of a manifest's `has` tag. */
 export function partReference(part: string, snapshot: string): string {
   return `${part}@${snapshot.slice(0, 16)}`;
@@ -116,7 +110,7 @@ export function partReference(part: string, snapshot: string): string {
 export function parseSnapshots(listed: unknown): Snapshot[] {
   return (Array.isArray(listed) ? listed : []).filter(isJsonObject).flatMap((each) => {
     const { id, tags: given } = each;
-    const tags = Array.isArray(given) ? given.map(String) : [];
+    const tags = upgradeSnapshotTags(Array.isArray(given) ? given.map(String) : []);
     const [cluster] = tagged({ tags }, "cluster");
     const [part] = tagged({ tags }, "part");
     const run = taggedNumber({ tags }, "run");

@@ -11,16 +11,15 @@ import type { Restic } from "./restic.ts";
 export const STATE_FILE = "state.backup";
 /** The file in its `manifest`. */
 export const MANIFEST_FILE = "manifest.json";
+/** The `format` that is written, and the highest that can be read. */
+export const MANIFEST_FORMAT = 3;
 /** The file in a restored data directory that holds a {@linkcode RecoveryOrder}. */
 export const RECOVERY_FILE = "muster.recovery";
 
 /** What a run holds besides the state and files. Only restic's key protects its secrets. */
 export interface Manifest extends Pick<RunReport, "missed" | "leftOut" | "notes"> {
-  /**
-   * The lowest version of this format that can hold the run. Alert channels need 2, which 0.5.0
-   * refuses. Volumes whose files have their own owners need 3, which only 0.8.0 and later read.
-   */
-  readonly format: 1 | 2 | 3;
+  /** The version of this format. Each has only added to the one before. */
+  readonly format: number;
   /** The clusters before this one, oldest first. */
   readonly ancestors: readonly Ancestor[];
   /** The schedule. */
@@ -56,7 +55,12 @@ export interface RecoveryOrder {
 /** Reads a run's manifest. */
 export async function readManifest(restic: Restic, snapshot: string): Promise<Manifest> {
   const manifest = messageIn(await restic.readFile(snapshot, `/${MANIFEST_FILE}`));
-  if (isInteger(manifest["format"], 1, 3)) return manifest as unknown as Manifest;
+  if (isManifest(manifest)) return manifest;
   const reason = "The backup's manifest is damaged, or from a newer version: choose another run";
   throw new ClusterError("BAD_MESSAGE", reason);
+}
+
+/** restic has authenticated the file, so only its format is in doubt. */
+function isManifest(value: { readonly format?: unknown }): value is Manifest {
+  return isInteger(value.format, 1, MANIFEST_FORMAT);
 }

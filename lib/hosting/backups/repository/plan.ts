@@ -2,7 +2,6 @@ import { ClusterError, isoTime } from "../../../base/core/mod.ts";
 import type { RestorePlan } from "../protocol/mod.ts";
 import {
   historyOf,
-  isChecked,
   kindOf,
   lastCopy,
   releasePart,
@@ -114,9 +113,9 @@ export function restorePlan(
         `${app}/${name} is for "users": "image", so it waits until its member has --isolate and ` +
         "--user-pool, which muster machine sets up"
       ),
-      ...releases.filter(({ snapshot }) => !isChecked(snapshot)).map(({ app }) =>
-        `This backup may lack the earlier releases of ${app}, which Muster 0.5.0 did not check`
-      ),
+      ...releases.filter(({ snapshot }) => tagged(snapshot, "unverified").length > 0).map((
+        { app },
+      ) => `This backup may lack the earlier releases of ${app}, which were not verified`),
       ...leftOut.map(({ part, reason }) => `Backups leave out ${part}: ${reason}`),
       ...notes,
     ],

@@ -54,7 +54,7 @@ export function planExpiry(
     if (stored === undefined) manifests.push(tags);
     else needed.add(stored.id);
   }
-  // The latest run's interim manifests expire at once, as 0.5.0 would take them for other runs.
+  // The latest run's interim manifests expire at once, since its last one replaces them.
   const hasEnded = ({ run, part }: Snapshot) =>
     run < latest || (run === latest && part === "manifest");
   const expired = own.filter((each) => hasEnded(each) && !needed.has(each.id))
@@ -81,10 +81,7 @@ function keptRuns(
   ];
 }
 
-/**
- * The tags of the manifest for an expired run of which only `parts` are kept. With `missed=state`,
- * version 0.5.0 sees a partial run, whose volumes it keeps and can restore.
- */
+/** The tags of the manifest for an expired run, which is partial: only `parts` are kept. */
 function trimmedTags({ cluster, number, startedAt }: Run, parts: readonly Snapshot[]): string[] {
   const has = parts.map(({ part, id }) => partReference(part, id));
   const fields = { cluster, run: number, part: "manifest", started: startedAt, has };

@@ -1,9 +1,15 @@
-import { type Millis, withoutFormatting } from "../../../base/core/mod.ts";
-import { boolean, expect, integer, matching, object } from "../../../base/core/shapes/mod.ts";
+import { type Millis, needToDeploy, withoutFormatting } from "../../../base/core/mod.ts";
+import {
+  boolean,
+  expect,
+  integer,
+  matching,
+  object,
+  reply,
+  type Shape,
+  singleService,
+} from "../../../base/core/shapes/mod.ts";
 import { GREP_CHARACTERS, LOG_PAGE_LINES, LOG_POLL_MS } from "../limits.ts";
-
-/** The service that reads one member's stored logs. It needs the right to operate. */
-export const LOGS_SERVICE = "muster.logs";
 
 /** What an application is called. Its log's directory has that name. */
 export const LOGGED_APP: RegExp = /^[a-z0-9][a-z0-9_-]{0,62}$/;
@@ -75,13 +81,15 @@ export interface LogPage {
 }
 
 const word = matching("a name without spaces", /^[!-~]{1,256}$/);
-const logRequest = object({ app: matching("the name of an application", LOGGED_APP) }, {
+const logRequest: Shape<LogRequest> = object({
+  app: matching("the name of an application", LOGGED_APP),
+}, {
   program: word,
   worker: integer(0),
   run: word,
   since: integer(0),
   until: integer(0),
-  grep: expect(
+  grep: expect<string>(
     `a string of at most ${GREP_CHARACTERS} characters`,
     (value) => typeof value === "string" && value.length <= GREP_CHARACTERS,
   ),
@@ -92,11 +100,15 @@ const logRequest = object({ app: matching("the name of an application", LOGGED_A
   waitMs: integer(0, LOG_POLL_MS),
 });
 
-/** Validates a request, or throws `BAD_REQUEST`. */
-export function parseLogRequest(body: unknown): LogRequest {
-  logRequest(body, LOGS_SERVICE);
-  return body as LogRequest;
-}
+/** The service that reads one member's stored logs. */
+export const LOGS_SERVICE = singleService("muster.logs", { from: "anyone" }, {
+  request: logRequest,
+  reply: reply<LogPage>(),
+  rights: [{
+    description: "`operate`, or `deploy` for the application",
+    needs: (request) => [{ action: "operate", or: needToDeploy(request) }],
+  }],
+});
 
 /** Returns a test of a line's time and text. Colors count only if `grep` has an escape too. */
 export function lineTest(

@@ -15,7 +15,7 @@ import {
 } from "../../../base/core/mod.ts";
 import { type MemberView, readMembersView } from "../../../base/wire/mod.ts";
 import { LOG_GATHER_MS, LOG_MEMBERS_MS, LOG_PAGE_LINES, LOG_POLL_MS } from "../limits.ts";
-import { type LogFilter, parseLogRequest } from "../protocol/mod.ts";
+import { type LogFilter, LOGS_SERVICE } from "../protocol/mod.ts";
 import { askPage, type FoundLine, pagesOf } from "./member_log.ts";
 
 /** Where a {@linkcode LogSearch} looks, and who hears of members that fail. */
@@ -76,7 +76,7 @@ export class LogSearch {
     filter: LogFilter,
     options: SearchOptions = {},
   ): Promise<LogSearch> {
-    const search = new LogSearch(access, clock, parseLogRequest(filter), options);
+    const search = new LogSearch(access, clock, LOGS_SERVICE.parse(filter), options);
     const members = await search.#members();
     const { answers, silent } = await askEach(access, members, async (member, timeoutMs) => {
       if (!isLive(member.state)) {
@@ -84,11 +84,7 @@ export class LogSearch {
       }
       const failed = options.silent?.find((each) => each.member.id === member.id);
       if (failed !== undefined) throw failed.error;
-      return await askPage(access, member, { app: filter.app }, timeoutMs).catch((error) => {
-        if (ClusterError.from(error).code !== "UNKNOWN_SERVICE" || !deploys(member)) throw error;
-        const reason = "Stored logs need version 0.4.0 on it, and on the member that was contacted";
-        throw new ClusterError("NOT_SUPPORTED", reason);
-      });
+      return await askPage(access, member, { app: filter.app }, timeoutMs);
     });
     // One member's refusal must not hide the others' lines.
     const refusal = silent.find(({ error }) =>

@@ -33,7 +33,7 @@ export async function askPage(
   signal?: AbortSignal,
 ): Promise<FoundPage> {
   const body = JSON.parse(JSON.stringify(request)) as Json;
-  const call = { service: LOGS_SERVICE, node: member.id, body, timeoutMs };
+  const call = { service: LOGS_SERVICE.name, node: member.id, body, timeoutMs };
   const reply = await client.call(signal === undefined ? call : { ...call, signal });
   const { lines, next, end, isKnown } = isJsonObject(reply) ? reply : {} as Record<string, Json>;
   const most = request.lines ?? LOG_PAGE_LINES;

@@ -1,5 +1,6 @@
 /** Parses and validates the URL that an operator gives for an alert channel. */
 import { badRequest } from "../../../base/core/mod.ts";
+import { upgradeChannel, type WrittenChannel } from "../../../base/migrations/alerts/mod.ts";
 import type { ChannelKind } from "../protocol/mod.ts";
 import { MAIL_RECIPIENTS } from "./limits.ts";
 import {
@@ -69,15 +70,9 @@ function unusableReason(url: URL, kind: ChannelKind | undefined): string | undef
   return kind === undefined ? whyUnusableForMessages(url) : undefined;
 }
 
-/**
- * The format to send, which is normally the stored kind. Version 0.6.0 stored Mattermost,
- * Rocket.Chat and Teams channels as `slack` or `webhook`, so those are recognized by their URL.
- */
-export function formatOf({ kind, url }: Channel): ChannelKind {
-  const inferred = kindOf(new URL(url));
-  const showsOnlyText = inferred === "mattermost" || inferred === "rocketchat";
-  if (kind === "slack" && showsOnlyText) return inferred;
-  return kind === "webhook" && (showsOnlyText || inferred === "teams") ? inferred : kind;
+/** A channel as it is used, from the JSON in its secret. */
+export function readChannel(stored: WrittenChannel<ChannelKind>): Channel {
+  return upgradeChannel(stored, kindOf);
 }
 
 /** The URL's port, or the default port of its scheme. */

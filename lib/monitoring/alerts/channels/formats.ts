@@ -3,7 +3,7 @@
  * users chose, so every format keeps them from being rendered as markup or mentions.
  */
 import type { Message } from "../ledger/mod.ts";
-import { type Channel, formatOf } from "./channel.ts";
+import type { Channel } from "./channel.ts";
 import {
   CHAT_TEXT_BYTES,
   DISCORD_TEXT_BYTES,
@@ -26,7 +26,7 @@ export function requestOf(channel: Channel, message: Message): { url: URL; body?
   // These are the generic webhook's fields. The text is named `description`, because a chat server
   // would render a field named `text` or `content` as markup.
   const fields = { ...message, title, description: textOf(message) };
-  switch (formatOf(channel)) {
+  switch (channel.kind) {
     case "slack": {
       const text = textOf(message, SLACK_TEXT_BYTES, escapeForSlack);
       const blocks = [{ type: "section", text: { type: "plain_text", text, emoji: false } }];

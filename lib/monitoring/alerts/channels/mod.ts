@@ -16,7 +16,7 @@
  *
  * @module
  */
-export { type Channel, parseChannel } from "./channel.ts";
+export { type Channel, parseChannel, readChannel } from "./channel.ts";
 export { deliver, loadMail } from "./deliver.ts";
 export type { Receipt } from "./http.ts";
 export { DeliveryError } from "./delivery_error.ts";

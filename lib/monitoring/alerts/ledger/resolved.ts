@@ -27,7 +27,7 @@ export function resolvedItems(
   list: ProblemList,
 ): Item[] {
   return entries.flatMap((entry): Item | [] => {
-    const { id, code, subject, since, sent, goneSince } = entry;
+    const { id, code, subject, sent, goneSince } = entry;
     if (sent === null || goneSince === null || !isOver(entry, list)) return [];
     const resolutions = recentResolutions.filter((each) => each.id === id).length;
     const flaps = Math.max(0, resolutions - TOLERATED_RESOLUTIONS);
@@ -43,7 +43,7 @@ export function resolvedItems(
       code,
       subject,
       severity: sent.severity,
-      since: sent.since ?? since,
+      since: sent.since,
       endedAt: goneSince,
       message: sent.message,
       next: null,

@@ -47,8 +47,8 @@ export interface Tracked extends Pick<Problem, "id" | "code" | "subject" | "sour
 export interface Sent extends Pick<Problem, "message" | "severity"> {
   /** When the alert was sent. */
   readonly at: number;
-  /** The problem's start time, as the alert gave it. Version 0.6.0 did not store it. */
-  readonly since?: number;
+  /** The problem's start time, as the alert gave it. */
+  readonly since: number;
   /** The number of alerts about the problem, for backoff. A reminder resets it to 1. */
   readonly count: number;
   /**

@@ -2,25 +2,22 @@
  * The requests of `muster alerts`, with their validation, replies and required rights. A channel is
  * a destination for alerts, such as a Slack webhook or a mail server.
  */
-import { ClusterError, type Need } from "../../../base/core/mod.ts";
+import { ClusterError } from "../../../base/core/mod.ts";
 import {
   boolean,
   integer,
   matching,
-  needsOfOperation,
   object,
   oneOf,
   operation,
   reply,
-  requestsOf,
+  type ReplyIn,
+  type RequestOf,
   shape,
-  type Signatures,
-  tagged,
+  tableService,
 } from "../../../base/core/shapes/mod.ts";
 import { CHANNEL_CA_CHARACTERS, CHANNEL_URL_CHARACTERS, LONGEST_SILENCE_MS } from "./limits.ts";
 
-/** The service for alerts, which only the members of a secured cluster have. */
-export const ALERTS_SERVICE = "muster.alerts";
 /** A channel's name. */
 export const CHANNEL_NAME = /^[a-z0-9][a-z0-9_-]{0,31}$/;
 /**
@@ -84,8 +81,8 @@ export interface AlertsView {
   readonly channels: readonly ChannelView[];
   /** The silences that have not ended. */
   readonly silences: readonly Silence[];
-  /** The open alerts. Absent before 0.7.0. */
-  readonly firing?: readonly FiringAlert[];
+  /** The open alerts. */
+  readonly firing: readonly FiringAlert[];
   /** Whether the cluster was restored and awaits `muster resume`. It sends nothing until then. */
   readonly isHeld: boolean;
 }
@@ -147,23 +144,21 @@ export const ALERT_OPERATIONS = {
   }),
 };
 
-/** Every operation by name, as a pair of its arguments and its reply. */
-export type AlertOperations = Signatures<typeof ALERT_OPERATIONS>;
+/** The service for alerts, which only the members of a secured cluster have. */
+export const ALERTS_SERVICE = tableService(
+  "muster.alerts",
+  { from: "anyone", token: "direct" },
+  ALERT_OPERATIONS,
+);
+
+/** The name of an operation. */
+export type AlertOp = keyof typeof ALERT_OPERATIONS;
 
 /** A request in its wire format. */
-export type AlertRequest<Op extends keyof AlertOperations = keyof AlertOperations> = {
-  [Name in Op]: { op: Name } & AlertOperations[Name][0];
-}[Op];
+export type AlertRequest<Op extends AlertOp = AlertOp> = Extract<
+  RequestOf<typeof ALERTS_SERVICE>,
+  { op: Op }
+>;
 
-const anyRequest = tagged("op", requestsOf(ALERT_OPERATIONS));
-
-/** Validates a request, or throws `BAD_REQUEST`. */
-export function parseAlertRequest(body: unknown): AlertRequest {
-  anyRequest(body, ALERTS_SERVICE);
-  return body as AlertRequest;
-}
-
-/** The rights that a request needs. */
-export function needsOfAlertRequest(request: AlertRequest): Need[] {
-  return needsOfOperation(ALERT_OPERATIONS[request.op], request);
-}
+/** Its reply. */
+export type AlertReply<Op extends AlertOp = AlertOp> = ReplyIn<typeof ALERT_OPERATIONS[Op]>;

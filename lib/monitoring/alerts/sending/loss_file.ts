@@ -1,4 +1,5 @@
 import type { FileSystem } from "../../../base/core/mod.ts";
+import { upgradeTracked } from "../../../base/migrations/alerts/mod.ts";
 import type { NodeContext } from "../../../base/part/mod.ts";
 import type { Tracked } from "../ledger/mod.ts";
 import { LOSS_FILE_BYTES } from "./limits.ts";
@@ -22,7 +23,7 @@ export class LossFile {
       const length = await files.readAt(path, 0, bytes);
       const loss: Tracked = JSON.parse(new TextDecoder().decode(bytes.subarray(0, length)));
       this.#isStored = true;
-      return loss;
+      return upgradeTracked(loss);
     });
   }
 

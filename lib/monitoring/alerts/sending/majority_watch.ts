@@ -1,21 +1,11 @@
-import { ClusterError, type NodeId } from "../../../base/core/mod.ts";
+import type { NodeId } from "../../../base/core/mod.ts";
 import type { Problem } from "../../problems/mod.ts";
-import {
-  ALERTS_PROBE_SERVICE,
-  ALERTS_VOTER_SERVICE,
-  type AlertsDependencies,
-} from "../dependencies.ts";
+import type { AlertsDependencies } from "../dependencies.ts";
 import { advance, emptyLedger, isSilenced, type Ledger, Outbox } from "../ledger/mod.ts";
+import { ALERTS_PROBE_SERVICE, ALERTS_VOTER_SERVICE, type VoterStatus } from "../services.ts";
 import { Courier } from "./courier.ts";
 import { MEMBER_CALL_MS } from "./limits.ts";
 import { LossFile } from "./loss_file.ts";
-
-/**
- * A voter's status, which voters exchange so that only one in each network partition alerts. It is
- * `connected` to a majority, is `waiting` for its alert to become due, is `reporting` the loss, or
- * is `unable` to report it because an operator has silenced the alert or all channels are failing.
- */
-export type VoterStatus = "connected" | "waiting" | "reporting" | "unable";
 
 /**
  * Alerts when this voter cannot reach a majority of the voters, or, with the etcd backend, cannot
@@ -85,11 +75,13 @@ export class MajorityWatch {
   async #reachesMajority(): Promise<boolean> {
     try {
       const { leaderCalls } = this.#dependencies.state;
-      await leaderCalls.call(ALERTS_PROBE_SERVICE, null, MEMBER_CALL_MS, this.#stopped, true);
+      await ALERTS_PROBE_SERVICE.call(
+        null,
+        (service, body) => leaderCalls.call(service, body, MEMBER_CALL_MS, this.#stopped, true),
+      );
       return true;
-    } catch (error) {
-      // `NOT_READY` means that the master answered, but is too old to have the probe service.
-      return ClusterError.from(error).code === "NOT_READY";
+    } catch {
+      return false;
     }
   }
 
@@ -98,16 +90,14 @@ export class MajorityWatch {
    */
   async #isReportedByAnother(): Promise<boolean> {
     const { node, membership, rpc } = this.#dependencies;
-    const request = {
-      service: ALERTS_VOTER_SERVICE,
-      body: null,
-      timeoutMs: MEMBER_CALL_MS,
-      signal: this.#stopped,
-    };
+    const limits = { timeoutMs: MEMBER_CALL_MS, signal: this.#stopped };
     const others = membership.members()
       .filter(({ id, state }) => id !== node.id && state === "alive" && this.#isVoter(id));
     const answers = await Promise.all(others.map(async ({ id }) => {
-      const status = await rpc.client.call(id, request).catch(() => undefined);
+      const status = await ALERTS_VOTER_SERVICE.call(
+        null,
+        (service, body) => rpc.client.call(id, { service, body, ...limits }),
+      ).catch(() => undefined);
       return status === "reporting" || (status === "waiting" && id < node.id);
     }));
     return answers.includes(true);

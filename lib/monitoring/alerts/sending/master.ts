@@ -6,6 +6,7 @@ import {
   Semaphore,
   sleep,
 } from "../../../base/core/mod.ts";
+import { upgradeTracked } from "../../../base/migrations/alerts/mod.ts";
 import { ProblemSurvey } from "../../problems/mod.ts";
 import type { AlertsRecord } from "../alerts_table.ts";
 import type { AlertsDependencies } from "../dependencies.ts";
@@ -38,8 +39,9 @@ export class AlertsMaster {
     this.#dependencies = dependencies;
     this.#clock = dependencies.node.ports.clock;
     this.#survey = new ProblemSurvey(this.#clock);
-    this.#ledger = record.ledger &&
-      afterTakeover(record.ledger, Math.floor(this.#clock.wallTime()));
+    const saved = record.ledger &&
+      { ...record.ledger, tracked: record.ledger.tracked.map(upgradeTracked) };
+    this.#ledger = saved && afterTakeover(saved, Math.floor(this.#clock.wallTime()));
     this.stopped = stopped;
     const outbox = new Outbox(record.messages, record.recipients);
     this.courier = new Courier(dependencies, outbox, stopped, () => void this.save());
@@ -116,7 +118,7 @@ function surveyAccess(dependencies: AlertsDependencies, signal: AbortSignal): Su
     timeoutMs: MEMBER_CALL_MS,
     client,
     async ask({ type }) {
-      if (type === "members") return members.all() as unknown as JsonObject;
+      if (type === "members") return { ...members.all() };
       // With the etcd backend, this checks etcd's health, which the status includes.
       await consensus.look?.();
       const request = { service: "muster.node", body: { type }, timeoutMs: MEMBER_CALL_MS };

@@ -2,18 +2,12 @@ import { badRequest, ClusterError, messageOf, Semaphore } from "../../../base/co
 import { suggestion } from "../../../base/core/shapes/mod.ts";
 import { ALERTS_OWNER } from "../../../hosting/secrets/mod.ts";
 import { heldError } from "../../../cluster/state/mod.ts";
-import { ALERTS_TABLE } from "../alerts_table.ts";
-import { deliver, parseChannel } from "../channels/mod.ts";
-import { ALERTS_VOTER_SERVICE, type AlertsDependencies } from "../dependencies.ts";
-import type { AlertRequest, AlertsView, Silence, TestResult } from "../protocol/mod.ts";
-import { CHANNELS, MEMBER_CALL_MS, REQUESTS_WAITING, SILENCES } from "./limits.ts";
+import { deliver, parseChannel, readChannel } from "../channels/mod.ts";
+import type { AlertsDependencies } from "../dependencies.ts";
+import type { AlertReply, AlertRequest, AlertsView, Silence, TestResult } from "../protocol/mod.ts";
+import { CHANNELS, REQUESTS_WAITING, SILENCES } from "./limits.ts";
 import type { AlertsMaster } from "./master.ts";
-import {
-  encodeChannel,
-  isHeartbeat,
-  type StoredChannel,
-  storedChannels,
-} from "./stored_channels.ts";
+import { isHeartbeat, type StoredChannel, storedChannels } from "./stored_channels.ts";
 
 /**
  * Serves the `muster alerts` commands on the master. Changes run one at a time. Test messages are
@@ -30,7 +24,7 @@ export class Requests {
     this.#master = master;
   }
 
-  async serve(request: AlertRequest): Promise<object> {
+  async serve(request: AlertRequest): Promise<AlertReply> {
     await Promise.all([this.#dependencies.table.read(), this.#dependencies.secrets.refresh()]);
     if (request.op === "list") return this.#list();
     if (this.#inFlight >= REQUESTS_WAITING) {
@@ -66,15 +60,15 @@ export class Requests {
     return { channels, silences: this.#silences(), firing, isHeld: hold.isHeld };
   }
 
-  async #add(request: AlertRequest<"add">): Promise<object> {
-    const { node, hold, secrets, table } = this.#dependencies;
+  async #add(request: AlertRequest<"add">): Promise<AlertReply<"add">> {
+    const { node, hold, secrets } = this.#dependencies;
     const { courier, stopped } = this.#master;
     const { name } = request;
-    const channel = parseChannel(request);
+    // The test message gets the format that later ones will have.
+    const channel = readChannel(parseChannel(request));
     // A cluster that was restored from a backup is held, and sends nothing, until `muster resume`.
     if (hold.isHeld) throw heldError("No test message is sent");
     this.#checkCanAdd(request);
-    await this.#checkVersions();
     const test = courier.compose();
     const { caveat } = await deliver(node.ports.clock, channel, test, stopped).catch((error) => {
       const why = stopped.aborted ? "the master changed" : messageOf(error);
@@ -83,12 +77,9 @@ export class Requests {
     });
     await this.#changes.run(async () => {
       this.#checkCanAdd(request);
-      // This empty write marks the alerts table as used, which bars versions without alerts from
-      // the cluster. If such a member became the master, it would send nothing.
-      await table.propose({ type: "alerts-write", fields: {} });
       // If no channel has been getting alerts, the new one must hear of the problems already open.
       if (storedChannels(this.#dependencies).every(isHeartbeat)) this.#master.reset();
-      await secrets.writer.set(ALERTS_OWNER, { [name]: encodeChannel(channel) });
+      await secrets.writer.set(ALERTS_OWNER, { [name]: JSON.stringify(channel) });
     });
     courier.outbox.delivered(name, test, test.at);
     courier.retryNow(name);
@@ -109,24 +100,6 @@ export class Requests {
     throw badRequest(`${isHeartbeat(existing) ? "Give" : "Omit"} --heartbeat to replace ${name}`);
   }
 
-  /**
-   * Throws if a member runs a version without alerts. The Raft log has its own check for that. With
-   * the etcd backend each member is asked, since an older one could not restart once the table
-   * exists.
-   */
-  async #checkVersions(): Promise<void> {
-    const { state: { log }, membership, rpc } = this.#dependencies;
-    if (log !== undefined) return log.checkKnown(ALERTS_TABLE);
-    const request = { service: ALERTS_VOTER_SERVICE, body: null, timeoutMs: MEMBER_CALL_MS };
-    const alive = membership.members().filter(({ state }) => state === "alive");
-    await Promise.all(alive.map(({ id, name }) =>
-      rpc.client.call(id, request).catch((error) => {
-        if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") return;
-        throw new ClusterError("NOT_READY", `${name} runs a version without alerts: upgrade it`);
-      })
-    ));
-  }
-
   async #test(only: string | undefined): Promise<TestResult[]> {
     const { courier } = this.#master;
     if (this.#dependencies.hold.isHeld) throw heldError("No test message is sent");
@@ -138,7 +111,7 @@ export class Requests {
     }));
   }
 
-  async #remove(name: string): Promise<object> {
+  async #remove(name: string): Promise<AlertReply<"remove">> {
     const { courier } = this.#master;
     await this.#dependencies.secrets.writer.delete(ALERTS_OWNER, this.#channel(name).name);
     const remaining = storedChannels(this.#dependencies).map((each) => each.name);

@@ -2,7 +2,7 @@ import { ClusterError, messageOf, sleep } from "../../../base/core/mod.ts";
 import { MasterRole } from "../../../base/part/mod.ts";
 import { loadMail } from "../channels/mod.ts";
 import type { AlertsDependencies } from "../dependencies.ts";
-import type { AlertRequest } from "../protocol/mod.ts";
+import type { AlertReply, AlertRequest } from "../protocol/mod.ts";
 import { ALERTS_TICK_MS } from "./limits.ts";
 import { MajorityWatch } from "./majority_watch.ts";
 import { AlertsMaster } from "./master.ts";
@@ -15,7 +15,7 @@ import { storedChannels } from "./stored_channels.ts";
  */
 export class Sender {
   /** The watch for a lost majority. Other voters ask for its status. */
-  readonly majority: { readonly status: string; tick(): Promise<void> };
+  readonly majority: Pick<MajorityWatch, "status" | "tick">;
   readonly #dependencies: AlertsDependencies;
   readonly #stopped: AbortSignal;
   readonly #role: MasterRole<{ master: AlertsMaster; requests: Requests }>;
@@ -47,7 +47,7 @@ export class Sender {
   }
 
   /** Serves an operator's request, or throws `NOT_MASTER`. */
-  async serve(request: AlertRequest): Promise<object> {
+  async serve(request: AlertRequest): Promise<AlertReply> {
     return await (await this.#role.begin()).requests.serve(request);
   }
 

@@ -1,9 +1,10 @@
-import { isJsonObject, isLive, type Json, type Millis } from "../../../base/core/mod.ts";
+import { isLive, type Millis } from "../../../base/core/mod.ts";
+import type { RequestOf } from "../../../base/core/shapes/mod.ts";
 import { readMembersView } from "../../../base/wire/mod.ts";
 import { askEach, type SurveyAccess, timeOfView } from "../../../messaging/client/surveys/mod.ts";
-import { HISTORY_SERVICE } from "../history_part.ts";
 import { isMark } from "../mark.ts";
 import { isStep, type Range, RANGES } from "../series.ts";
+import { HISTORY_SERVICE } from "../services.ts";
 import { mergeMarks, mergeSteps, type Point, type SeenMark } from "./merge.ts";
 
 /** Whose history an answer includes, by the members' names. */
@@ -12,7 +13,7 @@ export interface Coverage {
   readonly recorded: readonly string[];
   /** Those that are down, or did not answer. */
   readonly unreachable: readonly string[];
-  /** Those that keep no history: they have no data directory, or run a version before 0.7. */
+  /** Those that keep no history: they have no data directory. */
   readonly unrecorded: readonly string[];
 }
 
@@ -57,12 +58,19 @@ interface Answers {
   readonly coverage: Coverage;
 }
 
-async function askAll(access: SurveyAccess, body: Json, list: string): Promise<Answers> {
+async function askAll(
+  access: SurveyAccess,
+  request: RequestOf<typeof HISTORY_SERVICE>,
+  list: "steps" | "marks",
+): Promise<Answers> {
   const view = readMembersView(await access.ask({ type: "members" }));
   const living = view.members.filter(({ state }) => isLive(state));
   const { answers, silent } = await askEach(access, living, async ({ id: node }, timeoutMs) => {
-    const reply = await access.client.call({ service: HISTORY_SERVICE, node, body, timeoutMs });
-    return isJsonObject(reply) && Array.isArray(reply[list]) ? reply[list] : undefined;
+    const reply = await HISTORY_SERVICE.call(
+      request,
+      (service, body) => access.client.call({ service, node, body, timeoutMs }),
+    );
+    return Array.isArray(reply?.[list]) ? reply[list] as unknown[] : undefined;
   });
   // A voter that left is expected back, unless it was removed or its name reused (`superseded`).
   const down = view.members.filter(({ state, role, removed, superseded }) =>

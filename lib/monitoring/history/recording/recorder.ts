@@ -3,11 +3,8 @@
  * *step*), and its *marks* (events such as a deploy or an outage).
  */
 import {
-  ClusterError,
   type FileSystem,
-  isJsonObject,
   isLive,
-  type Json,
   type Metric,
   type Millis,
   type Timer,
@@ -22,8 +19,9 @@ import {
   OUTAGE_CHECK_MS,
   SHARE_MARK_MS,
 } from "../limits.ts";
-import { isMark, type Mark } from "../mark.ts";
-import { isRange, RANGES, startOf } from "../series.ts";
+import type { Mark } from "../mark.ts";
+import { type Range, RANGES, startOf } from "../series.ts";
+import { type HistoryReply, MARK_SERVICE } from "../services.ts";
 import { HistoryFile } from "./history_file.ts";
 import { MarkWatch, memberMark } from "./mark_watch.ts";
 import { Sampler } from "./sampler.ts";
@@ -72,40 +70,42 @@ export class Recorder {
     this.#schedule(false);
   }
 
-  /** Answers with the `steps` of the request's `subject`, or without one with the `marks`. */
-  async answer(request: Json, signal: AbortSignal): Promise<Json> {
-    const { range, subject } = isJsonObject(request) ? request : {};
-    if (!isRange(range)) {
-      const ranges = Object.keys(RANGES).join(", ");
-      throw new ClusterError("BAD_REQUEST", `"range" must be one of ${ranges}`);
-    }
+  /** Answers with the `steps` of a subject, or without one with the `marks`. */
+  async answer(
+    range: Range,
+    subject: string | undefined,
+    signal: AbortSignal,
+  ): Promise<HistoryReply> {
     const start = startOf(range, this.#time);
-    if (typeof subject !== "string") {
+    if (subject === undefined) {
       this.#watch.readRecords();
-      const marks = (await this.#file.marks()).filter(({ time }) => time >= start);
-      return { marks: marks.map((mark) => ({ ...mark })) };
+      return { marks: (await this.#file.marks()).filter(({ time }) => time >= start) };
     }
     await (this.#refreshing ??= this.#refresh().finally(() => this.#refreshing = undefined));
     const steps = await this.#file.steps(range, subject, signal);
     return { steps: steps.filter(([time]) => time >= start) };
   }
 
-  /** Records a mark, and sends it to `service` on other voting members, to outlive this one. */
-  share(mark: Mark, service: string): void {
+  /** Records a mark, and sends it to other voting members, to outlive this one. */
+  share(mark: Mark): void {
     const { consensus, membership, rpc } = this.#sources;
     this.#mark(mark);
-    const request = { service, body: { ...mark }, timeoutMs: SHARE_MARK_MS };
     const others = membership.members().filter(({ id, state }) =>
       id !== this.#node.id && state === "alive" && consensus.electorate.mayVote(id)
     );
-    for (const { id } of others.slice(0, MARK_COPIES)) rpc.client.call(id, request).catch(() => {});
+    for (const { id } of others.slice(0, MARK_COPIES)) {
+      MARK_SERVICE.call(
+        mark,
+        (service, body) => rpc.client.call(id, { service, body, timeoutMs: SHARE_MARK_MS }),
+      ).catch(() => {});
+    }
   }
 
   /**
    * Records a mark that another member has shared, unless that member may not vote (is untrusted).
    */
-  accept(mark: unknown, from: string): void {
-    if (this.#sources.consensus.electorate.mayVote(from) && isMark(mark)) this.#mark(mark);
+  accept(mark: Mark, from: string): void {
+    if (this.#sources.consensus.electorate.mayVote(from)) this.#mark(mark);
   }
 
   /** Begins a planned stop. Records now, since the programs' counters are lost when they stop. */

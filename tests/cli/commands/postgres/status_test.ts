@@ -55,7 +55,6 @@ Deno.test("a database's status escapes names and queries, and rounds periods inw
 Deno.test("a database's status shows its copies when nothing else answers", async () => {
   const cases = [
     { code: "TIMEOUT", note: "ada did not answer in time" },
-    { code: "UNKNOWN_SERVICE", note: "a member's version is too old" },
     { code: "FAILED", note: "the reason" },
   ] as const;
   for (const { code, note } of cases) {

@@ -71,6 +71,7 @@ Deno.test("status reports backups beside its table, and claims none only if it k
       status: backups ? { security: {} } : {},
       "muster.metrics": { body: {} },
       "muster.apps": { body: { apps: [{ name: "shop", live, members: [], problems: [] }] } },
+      "muster.alerts-report": { body: { channels: [{ name: "team" }], since: {}, silences: [] } },
       ...backups && { "muster.backups": backups },
     });
   const volumes = [
@@ -78,7 +79,8 @@ Deno.test("status reports backups beside its table, and claims none only if it k
     { app: "shop", name: "new", backedUpAt: null },
     { app: "shop", name: "cache", backedUpAt: null, leftOut: "perMember" },
   ];
-  const body = { now: 70_000, settings: {}, completeAt: 5_000, volumes, problems: ["Partial"] };
+  const faults = [{ kind: "note", text: "Backups", reason: "Partial" }];
+  const body = { now: 70_000, settings: {}, completeAt: 5_000, volumes, faults };
   const ages = "Last complete backup: 1m5s ago\n  shop/data: 1m1s ago\n  shop/new: none\n" +
     "  shop/cache: left out (perMember)\nAdvice:\n  Backups: Partial\n    Next: muster backups list";
   const { code, out, err } = await runWith(["status"], cluster({ body }));
@@ -88,10 +90,10 @@ Deno.test("status reports backups beside its table, and claims none only if it k
   assertEquals([json.problems, json.backups], [[], body]);
   const said = async (...args: Parameters<typeof cluster>) =>
     (await runWith(["status"], cluster(...args))).err;
-  const older = refusal("UNKNOWN_SERVICE", "ada is older");
+  const failed = refusal("FAILED", "ada is busy");
   assertMatch(await said(), /have no backups.*secured cluster/);
-  assertMatch(await said(older), /^Needs attention:\n {2}Cannot check backups: ada is older/);
-  assertEquals([await said(undefined, null), await said(older, null)], ["", ""]);
+  assertMatch(await said(failed), /^Needs attention:\n {2}Cannot check backups: ada is busy/);
+  assertEquals(await said(undefined, null), "");
 });
 
 Deno.test("status shows the overview on a terminal, and counters with --verbose or in a pipe", async () => {

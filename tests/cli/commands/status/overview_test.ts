@@ -41,7 +41,7 @@ const BLOG = app("blog", {
 interface Scenario {
   readonly hosts?: string[];
   readonly dead?: string;
-  /** The hosts that need a reboot; `null` if they are too old to say. */
+  /** The hosts that need a reboot; `null` if they cannot tell. */
   readonly updated?: string[] | null;
   /** Further metrics of every host. */
   readonly metrics?: unknown[];
@@ -147,14 +147,13 @@ Deno.test("everything is all right only if all was checked, and nothing is unusu
 });
 
 Deno.test("the overview shows silences until they end", () => {
-  const shown = (silences?: object[]) =>
+  const shown = (silences: object[]) =>
     overview({ reports: { channels: { value: { channels: [{ name: "team" }], silences } } } })
       .join("\n");
   const until = NOW + 600_000;
   assertMatch(shown([{ subject: null, until }]), /^Alerts +silenced +for another 10m/m);
   assertMatch(shown([{ subject: "ada", until }]), /^Alerts +on +to team; silenced for ada$/m);
   assertMatch(shown([{ subject: null, until: NOW }]), /^Alerts +on +to team$/m);
-  assertMatch(shown(undefined), /silences not checked$/m);
 });
 
 Deno.test("the overview does not warn that a host may fail when it is down already", () => {
@@ -214,7 +213,7 @@ Deno.test("names and notes in the overview cannot control the terminal or a shel
     hosts: [name, "bob"],
     updated: [name],
     apps: [{ ...BLOG, name, problems: [{ kind: "note", message: name }] }],
-    reports: { channels: { value: { channels: [{ name }] } } },
+    reports: { channels: { value: { channels: [{ name }], silences: [] } } },
   }).join("\n");
   assert(!text.includes("\x1b"), text);
   assertStringIncludes(text, "muster machine reboot 'a");

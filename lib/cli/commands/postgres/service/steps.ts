@@ -1,5 +1,5 @@
 /** The steps by which a project's deploy provides a service's server. Each is safe to repeat. */
-import { ClusterError, type JsonObject } from "../../../../base/core/mod.ts";
+import { ClusterError, messageOf } from "../../../../base/core/mod.ts";
 import {
   type AppView,
   DATABASE_SOFTWARE_SERVICE,
@@ -104,8 +104,10 @@ async function startBackup(session: AppSession, app: string): Promise<void> {
   const timeoutMs = POSTGRES_COMMAND_MS;
   const status = await backupStatus(session.client, timeoutMs);
   if (status instanceof ClusterError || status.settings === null) return;
-  const request = { op: "run", task: crypto.randomUUID() };
-  await session.client.askMaster(BACKUPS_SERVICE, request, { timeoutMs }).catch(() => {
+  await BACKUPS_SERVICE.call(
+    { op: "run", task: crypto.randomUUID() },
+    (service, body) => session.client.askMaster(service, body, { timeoutMs }),
+  ).catch(() => {
     session.warn([`No backup has the data of ${app} yet: run muster backups run`]);
   });
 }
@@ -141,7 +143,7 @@ async function askHosts(
   options: TemplateOptions,
   given: PostgresService["settings"],
 ): Promise<{ hosts: Hosts; refusals: ServiceRefusal[] }> {
-  const application = applicationOf(options) as unknown as JsonObject;
+  const application = { ...applicationOf(options) };
   const plan = await session.ask({
     op: "plan",
     application,
@@ -160,11 +162,11 @@ async function askHosts(
       const software = await session.client.call({ ...call, body: { settings } });
       hosts.set(name, software as unknown as HostSoftware);
     } catch (error) {
-      const { code, message } = ClusterError.from(error);
-      const reason = code === "UNKNOWN_SERVICE"
-        ? "runs an older version of Muster: run muster machine upgrade"
-        : `cannot list its packages: ${message}`;
-      refusals.push({ kind: "host", name, reason });
+      refusals.push({
+        kind: "host",
+        name,
+        reason: `cannot list its packages: ${messageOf(error)}`,
+      });
     }
   }
   return { hosts, refusals };

@@ -11,7 +11,7 @@ import {
   REDUNDANT_SNAPSHOTS,
   REPOSITORY_LOCK_MS,
 } from "../../limits.ts";
-import type { SavedArchive } from "../../member/mod.ts";
+import type { SavedArchive } from "../../jobs.ts";
 import {
   ARCHIVE_TAG,
   type Listing,

@@ -149,7 +149,7 @@ Deno.test("resume waits for the data, and names what does not run", async () => 
     "askMaster",
     (ask) =>
       function (this: FailoverClient, service, ...rest) {
-        if (service !== BACKUPS_SERVICE) return ask.call(this, service, ...rest);
+        if (service !== BACKUPS_SERVICE.name) return ask.call(this, service, ...rest);
         return Promise.resolve({ pending, progress: null } as unknown as Json);
       },
   );
