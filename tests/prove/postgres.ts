@@ -46,13 +46,11 @@ const flags = parseArgs(Deno.args, {
 const names = (flags["only"] as string | undefined)?.split(",") ?? defaultNames();
 for (const name of names) assert(name === CONTROL || name in SCENARIOS, `No scenario ${name}`);
 
-const release = names[0] === "upgrade" ? "cdff3962" : flags["released"] === true && LAST_RELEASE;
-const program = release ? `deno run -A --quiet ${await mainOf(release)}` : "muster";
-
 await using lab = new DatabaseLab(await NetworkLab.enter(), names.includes("fill-disk"));
 if (names.includes(PACKAGES)) await usePrivatePackages();
 if (flags["unisolated"]) lab.isolation = "";
-lab.program = program;
+if (names[0] === "upgrade") lab.useOldRelease(await mainOf("cdff3962"));
+else if (flags["released"]) lab.program = `deno run -A --quiet ${await mainOf(LAST_RELEASE)}`;
 try {
   await lab.nodes.scenario(() => lab.create().then(() => lab.startWriters()), "create");
   let roles = await lab.settled();

@@ -42,7 +42,7 @@ const release = names.includes("upgrade") ? await mainOf("cdff3962") : undefined
 
 await using site = new Site(await enterWithBundle(), flagNumber("seed", 1));
 const { lab, ledger } = site;
-if (release) lab.program = `deno run -A --quiet ${release}`;
+if (release) lab.useOldRelease(release);
 
 await step("create", () => site.create());
 if (release) await step("upgrade", upgrade);

@@ -71,8 +71,6 @@ export interface TemplateOptions {
   readonly major?: number | undefined;
   /** The memory of the smallest eligible host. By default, that of the first copy's host. */
   readonly hostMegabytes?: number | undefined;
-  /** Whether the WAL is archived, which needs nodes of 0.7.0 or later. */
-  readonly hasArchive?: boolean;
   /** Set if it stands in for a service of this Compose project. */
   readonly project?: string | undefined;
 }
@@ -130,7 +128,7 @@ export function packScripts(): Packed {
 
 /** What a database's `services.json` would say. */
 export function applicationOf(options: TemplateOptions): Application {
-  const { name, copies, port, on, major, hostMegabytes, hasArchive, project } = options;
+  const { name, copies, port, on, major, hostMegabytes, project } = options;
   // The base ports of PostgreSQL, Patroni's API and `monitor.py`. Copy N is at the base plus N.
   const each = { PORT: port + 8, API_PORT: port + 18, STATUS_PORT: port + 28 };
   return readApplication({
@@ -149,7 +147,6 @@ export function applicationOf(options: TemplateOptions): Application {
       EACH_STATUS_PORT: String(each.STATUS_PORT),
       ...major !== undefined && { POSTGRES_MAJOR: String(major) },
       ...hostMegabytes !== undefined && { POSTGRES_HOST_MEGABYTES: String(hostMegabytes) },
-      ...hasArchive && { POSTGRES_ARCHIVE: "on" },
       ...project !== undefined &&
         { PGUSER: SERVICE_SUPERUSER, POSTGRES_SUPERUSER: SERVICE_SUPERUSER },
     },
@@ -160,7 +157,7 @@ export function applicationOf(options: TemplateOptions): Application {
         path: "data",
         copies,
         backup: [...PYTHON, "admin.py", "backup"],
-        ...hasArchive && { archive: ARCHIVE },
+        archive: ARCHIVE,
       },
     },
     programs: {

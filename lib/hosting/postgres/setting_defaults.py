@@ -6,7 +6,6 @@ with the restart that an update causes anyway, and a rollback to older scripts l
 
 from __future__ import annotations
 
-import os
 import re
 import shlex
 import sys
@@ -51,13 +50,13 @@ def archive_command() -> str:
 
 
 def _archiving(shared: Mapping[str, Any], altered: Mapping[str, str]) -> dict[str, str]:
-    """Turns the archive on, unless the nodes cannot store it or the operator has decided."""
+    """Turns the archive on, unless the operator has decided."""
     chosen = {**shared, **altered}
     is_off = parse_bool(chosen.get("archive_mode")) is False
     has_own = chosen.get("archive_command") or chosen.get("archive_library")
     # Even an empty command would override ours, and PostgreSQL would then keep all WAL.
     is_overridden = "archive_command" in altered
-    if is_off or has_own or is_overridden or "POSTGRES_ARCHIVE" not in os.environ:
+    if is_off or has_own or is_overridden:
         return {}
     # With "on", standbys would not archive, and each failover would leave a gap.
     return {"archive_mode": "always", "archive_command": archive_command()}

@@ -122,7 +122,6 @@ class DirectoryTest(unittest.TestCase):
             self.assertEqual(list(map(segments.number_of, self.archive.segments())), case.left)
 
 
-@patch.dict(os.environ, POSTGRES_ARCHIVE="on")
 class DefaultsTest(unittest.TestCase):
     def test_operator_decides_on_archiving(self) -> None:
         self.assertEqual(with_defaults({"archive_mode": "on"})["archive_mode"], "always")

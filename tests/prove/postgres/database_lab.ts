@@ -102,9 +102,16 @@ export class DatabaseLab implements AsyncDisposable {
     return output;
   }
 
-  /** Restarts all nodes with the current version of Muster instead of `program`. */
+  /** Runs a release until `upgradeNodes`, also on the laptop: today's command would refuse it. */
+  useOldRelease(main: string): void {
+    this.program = `deno run -A --quiet ${main}`;
+    this.laptop.install(main);
+  }
+
+  /** Stops all nodes, and starts them with the current version of Muster instead of `program`. */
   async upgradeNodes(): Promise<void> {
     await this.nodes.powerOff(...this.hosts);
+    this.laptop.install(MAIN);
     await Promise.all(this.hosts.map((host) => {
       const command = this.nodes.commandOf(host).replace(this.program, "muster");
       return this.nodes.powerOn(host, command);

@@ -149,13 +149,22 @@ while True:
 
 /**
  * Upgrades nodes from Muster 0.6.0. Their database still runs that version's Patroni scripts, which
- * cannot fail over if the default isolation level is serializable. `postgres update` must repair
- * that.
+ * must fail over, but cannot if the default isolation level is serializable. `postgres update` must
+ * repair that.
  */
 export async function upgrade(lab: DatabaseLab): Promise<void> {
   await lab.upgradeNodes();
+  const { primary } = await lab.settled();
+  assertMatch(
+    await lab.run("muster postgres link db other", 4),
+    /first run muster postgres update/,
+  );
+  const powerOn = await lab.powerOff(primary);
+  await lab.writers.progress(lab.others(primary));
+  await powerOn();
   await lab.settled();
-  assertMatch(await lab.run(`muster postgres set db ${SERIALIZABLE}`), /too old to check/);
+  // `postgres set` refuses too, so this stores the setting as that release's command did.
+  await lab.run(`muster exec db -- /usr/bin/python3 -B admin.py set ${SERIALIZABLE}`);
   await lab.untilProblem(/run muster postgres update db/);
   assert((await lab.run("muster status")).includes("muster postgres update db"));
   assertNotMatch(await lab.run("muster postgres update db"), /lack the fixes/);

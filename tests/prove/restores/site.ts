@@ -38,9 +38,9 @@ export class Site implements AsyncDisposable {
     await lab.create(NODE_FLAGS);
     await ledger.open(lab);
     await lab.settled();
-    await lab.run(repository.command(`${lab.program} backups setup`));
+    await lab.run(repository.command("muster backups setup"));
     const from = Date.now();
-    await lab.run(`${lab.program} backups run`);
+    await lab.run("muster backups run");
     const { runs } = JSON.parse(await lab.run("muster backups list --json 2>/dev/null"));
     this.firstBackup = { id: runs.at(-1).id, from, to: Date.now() };
   }

@@ -3,11 +3,11 @@ import type { Command } from "../../command.ts";
 import { AppSession } from "../apps/mod.ts";
 import { EXIT, UsageError } from "../../exit_code.ts";
 import { POSTGRES_COMMAND_MS } from "../../limits.ts";
-import { AdminScript, findDatabase, runAdmin } from "./database.ts";
+import { AdminScript, findUpdatedDatabase, runAdmin } from "./database.ts";
 import { ALLOW_EMPTY_FLAG, LOAD_FLAGS, prepareLoad, runLoad } from "./load.ts";
 
 /** What `admin.py loading describe` prints about the source. */
-type Described = { database: string; kind?: string; bytes: number };
+type Described = { database: string; kind: string; bytes: number };
 
 /** `muster postgres copy`: loads a database from another, on the same server or a different one. */
 export const copyCommand: Command = {
@@ -28,7 +28,7 @@ export const copyCommand: Command = {
     const [, server = app, source] = /^(?:([^/]+)\/)?([^/]+)$/.exec(given) ?? [];
     if (source === undefined) throw new UsageError(`Invalid "${given}": expected [OTHER/]SOURCE`);
     await using session = await AppSession.open(args, context);
-    await findDatabase(session, server);
+    await findUpdatedDatabase(session, server);
     const reading = { app: server, purpose: `read ${source} in ${server}` };
     const output = await runAdmin(session, {
       ...reading,

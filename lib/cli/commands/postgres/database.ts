@@ -19,6 +19,9 @@ import { PYTHON } from "../../../hosting/postgres/mod.ts";
 
 export { type Database, databaseIn };
 
+/** The revision of the last release's scripts. These commands read no earlier one's replies. */
+const OLDEST_SCRIPTS = 4;
+
 /** @internal Fetches the database named `app`. Throws if that application is not a database. */
 export async function findDatabase(session: AppSession, app: string): Promise<Database> {
   const show = async () => [await session.ask({ op: "show", app })];
@@ -26,6 +29,22 @@ export async function findDatabase(session: AppSession, app: string): Promise<Da
   const [database] = await onceReported(session.clock, show);
   if (database !== undefined) return database;
   throw new ClusterError("BAD_REQUEST", `${app} has no live release from muster postgres create`);
+}
+
+/**
+ * @internal Like `findDatabase`, for a command that needs the scripts of the last release or later.
+ * A server's scripts are part of its stored release, so an upgrade of the nodes leaves them as is.
+ */
+export async function findUpdatedDatabase(session: AppSession, app: string): Promise<Database> {
+  const database = await findDatabase(session, app);
+  const { env } = await session.ask({ op: "variables", app });
+  if (scriptsRevisionIn(env) >= OLDEST_SCRIPTS) return database;
+  const reason = `${app} runs scripts that are too old for this command`;
+  throw new ClusterError("NOT_SUPPORTED", `${reason}: first run muster postgres update ${app}`);
+}
+
+function scriptsRevisionIn(env: Readonly<Record<string, string>>): number {
+  return Number(env["POSTGRES_SCRIPTS_REVISION"] ?? 0);
 }
 
 /**

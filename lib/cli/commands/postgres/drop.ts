@@ -5,7 +5,7 @@ import { EXIT } from "../../exit_code.ts";
 import { POSTGRES_COMMAND_MS } from "../../limits.ts";
 import { formatBytes, jsonLine } from "../../terminal/mod.ts";
 import { AppSession } from "../apps/mod.ts";
-import { findDatabase, runAdmin } from "./database.ts";
+import { findUpdatedDatabase, runAdmin } from "./database.ts";
 import { FLAGS } from "./flags.ts";
 
 /** `muster postgres drop`: deletes one database of a server. */
@@ -21,7 +21,7 @@ export const dropCommand: Command = {
   async run(args, context) {
     const [app = "", database = ""] = args.positionals;
     await using session = await AppSession.open(args, context);
-    await findDatabase(session, app);
+    await findUpdatedDatabase(session, app);
     const run = (command: string, ...words: string[]): Promise<string> =>
       runAdmin(session, {
         app,

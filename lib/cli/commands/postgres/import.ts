@@ -1,5 +1,4 @@
 import { readdirSync, statSync } from "node:fs";
-import { ClusterError, messageOf } from "../../../base/core/mod.ts";
 import type { Command } from "../../command.ts";
 import { AppSession } from "../apps/mod.ts";
 import type { CommandContext } from "../../context.ts";
@@ -28,15 +27,7 @@ export const importCommand: Command = {
     const description = path === "-" ? "the dump on standard input" : path;
     const request = { app, name, description, bytes: size, mayBeEmpty: args.isOn("allow-empty") };
     const load = await prepareLoad(session, args, context, request);
-    try {
-      await runLoad(load, { type: "file", bytes });
-    } catch (cause) {
-      // A server with the scripts of 0.7.0 refuses plain SQL with only this message, and no error
-      // code. Following the advice in that message can produce an empty dump, so replace it.
-      if (load.loadsAllFormats || !messageOf(cause).includes("Plain SQL is refused")) throw cause;
-      const message = `${app} loads only custom format: first run muster postgres update ${app}`;
-      throw new ClusterError("FAILED", message);
-    }
+    await runLoad(load, { type: "file", bytes });
     return EXIT.done;
   },
 };

@@ -10,7 +10,7 @@ import type { CommandContext } from "../../context.ts";
 import { EXIT, UsageError } from "../../exit_code.ts";
 import { POSTGRES_COMMAND_MS } from "../../limits.ts";
 import { jsonLine } from "../../terminal/mod.ts";
-import { findDatabase, runAdmin } from "./database.ts";
+import { findUpdatedDatabase, runAdmin } from "./database.ts";
 import { FLAGS } from "./flags.ts";
 import { LinkSecrets, type LinkUrls } from "./link_secrets.ts";
 
@@ -71,13 +71,10 @@ async function link(args: ParsedArguments, context: CommandContext): Promise<num
   const options = optionsOf(args, secrets);
   const shouldReplace = args.isOn("replace");
   await using session = await AppSession.open(args, context);
-  await findDatabase(session, server);
+  await findUpdatedDatabase(session, server);
   const timeoutMs = timeoutOf(args) ?? POSTGRES_COMMAND_MS;
   const run = async (command: string): Promise<Linked> => {
-    // The command is `link APP`, or with options `links link APP OPTIONS`. The scripts of 0.6.0
-    // would silently ignore options after `link`, whereas they reject `links` and ask for an
-    // update.
-    const words = options ? ["links", command, app, JSON.stringify(options)] : [command, app];
+    const words = ["links", command, app, JSON.stringify(options)];
     const purpose = `link ${app}`;
     return JSON.parse(await runAdmin(session, { app: server, words, purpose, timeoutMs }));
   };
@@ -104,14 +101,14 @@ async function link(args: ParsedArguments, context: CommandContext): Promise<num
     `Its services.json needs "uses": ["${uses}"] and "secrets": ["${names.join('", "')}"]`,
   );
   if (args.isOn("json")) {
-    const result = { app, secret, uses, database: linked.owner ?? app, secrets: names };
+    const result = { app, secret, uses, database: linked.owner, secrets: names };
     context.output.out(jsonLine({ ...result, ...session.facts, ...rolled }));
   }
   return EXIT.done;
 }
 
-/** Checks `--with`, `--also` and `--extension`. Returns `undefined` if none is given. */
-function optionsOf(args: ParsedArguments, secrets: LinkSecrets): LinkOptions | undefined {
+/** Checks `--with`, `--also` and `--extension`. */
+function optionsOf(args: ParsedArguments, secrets: LinkSecrets): LinkOptions {
   const partner = args.text("with");
   const suffixes = args.texts("also");
   const extensions = args.texts("extension");
@@ -129,8 +126,7 @@ function optionsOf(args: ParsedArguments, secrets: LinkSecrets): LinkOptions | u
     }
     checkSecretName(secrets.nameFor(suffix));
   }
-  const isPlain = partner === undefined && suffixes.length === 0 && extensions.length === 0;
-  return isPlain ? undefined : { partner, suffixes, extensions };
+  return { partner, suffixes, extensions };
 }
 
 /** Stores the URLs. Without `shouldReplace`, it refuses a role or secret that has another use. */
@@ -162,11 +158,10 @@ function* summaryOf(
   server: string,
   secrets: LinkSecrets,
   linked: Linked,
-  options: LinkOptions | undefined,
+  { suffixes, extensions }: LinkOptions,
 ): Generator<string> {
   const { app, main } = secrets;
-  const { owner = app, further = {}, others = [] } = linked;
-  const { suffixes = [], extensions = [] } = options ?? {};
+  const { owner, further, others } = linked;
   yield owner === app
     ? `${app} has a role and a database in ${server}, and their URL in the secret ${main}`
     : `${app} shares the database ${owner} in ${server}, with its own login in the secret ${main}`;

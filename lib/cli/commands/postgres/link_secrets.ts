@@ -7,16 +7,16 @@ import type { CommandContext } from "../../context.ts";
 import { UsageError } from "../../exit_code.ts";
 import { askSecrets } from "../../programs/secret_rollout.ts";
 
-/** What `links/commands.py` prints about a link. The scripts of 0.6.0 print only `url`. */
+/** What `links/commands.py` prints about a link. */
 export interface LinkUrls {
   /** The URL of the main database. */
   readonly url: string;
   /** The URLs of the extra databases from `link --also`, by the suffixes of their names. */
-  readonly further?: Readonly<Record<string, string>>;
+  readonly further: Readonly<Record<string, string>>;
   /** The role that owns all these databases. The main database has the same name. */
-  readonly owner?: string;
+  readonly owner: string;
   /** The other applications that are linked to them. */
-  readonly others?: readonly string[];
+  readonly others: readonly string[];
 }
 
 /** The secrets of the application that the command's arguments name. */
@@ -44,7 +44,7 @@ export class LinkSecrets {
   }
 
   /** A link's URLs by the names of their secrets, the main one first. */
-  valuesOf({ url, further = {} }: LinkUrls): Record<string, string> {
+  valuesOf({ url, further }: LinkUrls): Record<string, string> {
     const entries = Object.entries(further).map(([suffix, url]) => [this.nameFor(suffix), url]);
     return { [this.main]: url, ...Object.fromEntries(entries) };
   }

@@ -14,7 +14,7 @@ import { UsageError } from "../../exit_code.ts";
 import { POSTGRES_COMMAND_MS } from "../../limits.ts";
 import { formatBytes, jsonLine } from "../../terminal/mod.ts";
 import type { AppSession } from "../apps/mod.ts";
-import { AdminScript, findDatabase, runAdmin } from "./database.ts";
+import { AdminScript, findUpdatedDatabase, runAdmin } from "./database.ts";
 import { FLAGS } from "./flags.ts";
 
 /** The flags of every command that loads a database. */
@@ -60,8 +60,6 @@ export interface Load {
   readonly database: string;
   /** The script's argument: see `Request` in `loading/plan.py`. */
   readonly request: JsonObject;
-  /** False for the scripts of 0.7.0, which load only custom format. */
-  readonly loadsAllFormats: boolean;
   /** As in the request. */
   readonly isStep: boolean;
 }
@@ -94,8 +92,6 @@ interface Plan {
   /** The size of the database to be replaced, if there is one. */
   readonly replacedBytes: number | null;
   readonly warnings: readonly string[];
-  /** Absent in 0.7.0, whose scripts also refuse a request with `may_be_empty`. */
-  readonly loadsAllFormats?: boolean;
 }
 
 /** A line that `admin.py loading load` prints. */
@@ -121,7 +117,7 @@ export async function prepareLoad(
       'Invalid --as: expected a letter or digit, then up to 62 letters, digits, "_" and "-"',
     );
   }
-  const { view, replication } = await findDatabase(session, app);
+  const { view, replication } = await findUpdatedDatabase(session, app);
   const copies = Object.fromEntries(replication.copies.map(({ id, member }) => [id, member.name]));
   const request = {
     server: app,
@@ -129,11 +125,10 @@ export async function prepareLoad(
     beside,
     size: bytes ?? null,
     copies,
-    // Older scripts refuse these fields.
     ...owner && { owner },
     ...wanted.isRestore && view.project !== undefined && { restores_service: true },
   };
-  const { database, replacedBytes, warnings, loadsAllFormats = false }: Plan = JSON.parse(
+  const { database, replacedBytes, warnings }: Plan = JSON.parse(
     await runAdmin(session, {
       app,
       words: ["loading", "check", JSON.stringify(request)],
@@ -143,9 +138,6 @@ export async function prepareLoad(
   );
   session.warn(warnings);
   if (replacedBytes !== null && !isStep) {
-    if (!loadsAllFormats && !mayBeEmpty) {
-      session.warn([`${app} would accept an empty source, until muster postgres update ${app}`]);
-    }
     const action = `${database} in ${app} (${formatBytes(replacedBytes)}) with ${description}`;
     await confirm(args, context, `replace ${action}`);
   }
@@ -153,9 +145,9 @@ export async function prepareLoad(
     ...request,
     name: database,
     may_replace: replacedBytes !== null,
-    ...loadsAllFormats && { may_be_empty: mayBeEmpty },
+    may_be_empty: mayBeEmpty,
   };
-  return { session, args, context, app, database, request: confirmed, loadsAllFormats, isStep };
+  return { session, args, context, app, database, request: confirmed, isStep };
 }
 
 /** @internal Loads the data and prints the outcome. With `--json`, that has `session.facts`. */

@@ -14,7 +14,7 @@ import type { CommandContext } from "../../context.ts";
 import { EXIT, UsageError } from "../../exit_code.ts";
 import { POSTGRES_COMMAND_MS } from "../../limits.ts";
 import { archiveIn, backupStatus } from "../../programs/database_servers.ts";
-import { findDatabase } from "./database.ts";
+import { findUpdatedDatabase } from "./database.ts";
 import { LOAD_FLAGS, prepareLoad, runLoad } from "./load.ts";
 
 /** What `replay/main.py` prints. */
@@ -55,7 +55,7 @@ async function restore(args: ParsedArguments, context: CommandContext): Promise<
   // This only rejects an invalid --at before connecting.
   wantedTime(args, { err() {} }, clock.wallTime());
   await using session = await AppSession.open(args, context);
-  const { view, volume: { name: volume } } = await findDatabase(session, app);
+  const { view, volume: { name: volume } } = await findUpdatedDatabase(session, app);
   // Until a restored cluster has fetched its settings, its backups would seem to be off.
   if (view.isHeld) throw heldError("No database can be restored", app);
   const status = await backupStatus(session.client, POSTGRES_COMMAND_MS);

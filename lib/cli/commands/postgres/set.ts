@@ -5,7 +5,7 @@ import { AppSession, awaitCopies } from "../apps/mod.ts";
 import type { CommandContext } from "../../context.ts";
 import { EXIT, UsageError } from "../../exit_code.ts";
 import { jsonLine } from "../../terminal/mod.ts";
-import { type Database, findDatabase, runAdmin } from "./database.ts";
+import { type Database, findDatabase, findUpdatedDatabase, runAdmin } from "./database.ts";
 
 /** Starts the line that `settings.py` prints for each replica (*copy*) with the new settings. */
 const APPLIED = "Applied on copy ";
@@ -18,7 +18,9 @@ export async function set(args: ParsedArguments, context: CommandContext): Promi
   const invalid = assignments.find((each) => !/^[\w.]+=/.test(each));
   if (invalid !== undefined) throw new UsageError(`Invalid "${invalid}": expected NAME=VALUE`);
   await using session = await AppSession.open(args, context);
-  const database = await findDatabase(session, app);
+  // The flags must work before an update: they keep slots through it, or let writes continue.
+  const find = assignments.length > 0 ? findUpdatedDatabase : findDatabase;
+  const database = await find(session, app);
   const run = async (purpose: string, ...words: string[]): Promise<string[]> => {
     const printed = await runAdmin(session, { app, words, purpose, timeoutMs: timeoutOf(args) });
     return printed.split("\n").filter(Boolean);
@@ -56,11 +58,6 @@ export function reportChange(
   for (const line of lines) {
     if (line.startsWith(WARNING)) session.warn([line.slice(WARNING.length)]);
     else if (!line.startsWith(APPLIED)) session.say(line);
-  }
-  if (!lines.some((line) => line.startsWith(APPLIED))) {
-    const advice = `run muster postgres update ${database.view.name}`;
-    session.warn([`its scripts are too old to check that the settings work: ${advice}`]);
-    return;
   }
   for (const { number, member } of database.replication.copies) {
     if (lines.includes(`${APPLIED}${number}`)) continue;

@@ -3,11 +3,7 @@
  * and a failure of either is only a note: the status matters most when something is down.
  */
 import type { Millis } from "../../../base/core/mod.ts";
-import {
-  type CopyView,
-  type ServerUsage,
-  volumeOfProblem,
-} from "../../../hosting/apps/protocol/mod.ts";
+import type { CopyView, ServerUsage } from "../../../hosting/apps/protocol/mod.ts";
 import type { ArchiveView } from "../../../hosting/backups/protocol/mod.ts";
 import {
   archiveIn,
@@ -49,10 +45,9 @@ export function gatherStatus(
       port,
       wanted,
       copies,
-      problems: problems.map((problem) => {
-        const volume = volumeOfProblem(problem);
-        return volume === undefined ? problem.message : `${name}: ${volume.message}`;
-      }),
+      problems: problems.map(({ volume, message }) =>
+        volume ? `${name}: ${volume.message}` : message
+      ),
       usage: measured.usage,
       archive: archived.archive,
       notes: [...archived.notes, ...measured.notes],

@@ -8,12 +8,12 @@ import { EXIT } from "../../exit_code.ts";
 import { POSTGRES_COMMAND_MS } from "../../limits.ts";
 import { jsonLine } from "../../terminal/mod.ts";
 import { AppSession } from "../apps/mod.ts";
-import { findDatabase, runAdmin } from "./database.ts";
+import { findUpdatedDatabase, runAdmin } from "./database.ts";
 import { FLAGS } from "./flags.ts";
 import { LinkSecrets, type LinkUrls } from "./link_secrets.ts";
 
 /** The JSON that the database's script prints for `unlink`. */
-interface Unlinked extends Required<LinkUrls> {
+interface Unlinked extends LinkUrls {
   /** All databases of the owning role, including those left by an `import`, `copy` or `restore`. */
   readonly databases: readonly string[];
   /** How many prepared transactions the owner has. */
@@ -44,7 +44,7 @@ async function unlink(args: ParsedArguments, context: CommandContext): Promise<n
   const secrets = new LinkSecrets(args, context);
   const { app } = secrets;
   await using session = await AppSession.open(args, context);
-  await findDatabase(session, server);
+  await findUpdatedDatabase(session, server);
   const output = await runAdmin(session, {
     app: server,
     words: ["links", "unlink", app],

@@ -6,7 +6,7 @@ from typing import Any
 
 from service import progress
 
-from links import catalog, logins
+from links import catalog, logins, migrations
 
 # The roles that are connected to one of these databases, or that can log in and own or were granted
 # something there, perhaps through another role. Muster's own sessions and roles do not count.
@@ -30,8 +30,7 @@ def describe(cursor: Any, app: str) -> dict[str, Any]:
     # The database of an unfinished import belongs to a temporary role.
     names = {each.name for each in own}
     own += [each for each in everything if each.kind == "loading" and each.origin in names]
-    # 0.6.0 kept no record of its links, but they have the derived password.
-    was_linked = bool(catalog.recorded_owner(cursor, app)) or logins.may_log_in(cursor, app)
+    was_linked = migrations.linked_owner(cursor, app) is not None
     cursor.execute(USERS, {"app": app, "oids": [each.oid for each in own]})
     roles = [name for (name,) in cursor]
     cursor.execute("SELECT count(*) FROM pg_stat_activity WHERE usename = %s", [app])

@@ -14,7 +14,7 @@ from layout import Failure
 from psycopg2.extensions import quote_ident
 from service import progress
 
-from links import catalog, extensions, logins
+from links import catalog, extensions, logins, migrations
 
 
 @dataclass(frozen=True)
@@ -54,10 +54,7 @@ def link(cursor: Any, request: Link, resets_password: bool) -> str:
 def unlink(cursor: Any, app: str) -> str:
     """Disables an application's login, and ends its sessions. Returns its databases' owner."""
     progress.check_linkable(cursor, app)
-    owner = catalog.recorded_owner(cursor, app)
-    if owner is None:
-        # 0.6.0 kept no record, and the application may have dropped its database.
-        owner = app if logins.may_log_in(cursor, app) else _main_database(cursor, app).owner
+    owner = migrations.linked_owner(cursor, app) or _main_database(cursor, app).owner
     # A session can hold a lock on its own role, which would block the change.
     cursor.execute(
         "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = %s", [app]

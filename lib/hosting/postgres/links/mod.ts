@@ -10,6 +10,7 @@
  * | what outlasts an application's undeploy    | `leftovers.py`  |
  * | roles, passwords and sessions              | `logins.py`     |
  * | extensions that need a superuser           | `extensions.py` |
+ * | links that have no record                  | `migrations.py` |
  *
  * @module
  */
@@ -20,6 +21,7 @@ import extensions from "./extensions.py" with { type: "text" };
 import leftovers from "./leftovers.py" with { type: "text" };
 import linking from "./linking.py" with { type: "text" };
 import logins from "./logins.py" with { type: "text" };
+import migrations from "./migrations.py" with { type: "text" };
 
 /** The Python package's modules, by name. */
 export const MODULES: Readonly<Record<string, string>> = {
@@ -30,4 +32,5 @@ export const MODULES: Readonly<Record<string, string>> = {
   leftovers,
   linking,
   logins,
+  migrations,
 };

@@ -46,6 +46,7 @@ def _check(request: Request) -> None:
         database=plan.current.name if plan.current else request.name,
         replacedBytes=size_of(control, plan.name) if plan.replaced else None,
         warnings=plan_warnings(control, plan, request),
+        # Only the command of 0.8.0 reads this.
         loadsAllFormats=True,
     )
     # The load may start at once, and needs this session's lock.

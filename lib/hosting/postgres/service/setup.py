@@ -138,7 +138,6 @@ def _admit(control: Any, user: str, password: str) -> None:
     role = quote(user)
     verb = "ALTER" if logins.exists(control, user) else "CREATE"
     verifier = encrypt_password(password, user, control, "scram-sha-256")
-    # The scripts of 0.7.0 make `postgres` a superuser if they ever run on these files.
     rights = "LOGIN NOSUPERUSER CREATEDB BYPASSRLS"
     control.execute(f"{verb} ROLE {role} {rights} PASSWORD '{verifier}'")
     # Before version 16, CREATEROLE could grant itself pg_execute_server_program.

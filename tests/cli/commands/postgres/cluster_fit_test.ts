@@ -1,5 +1,4 @@
-import { assertEquals, assertRejects } from "@std/assert";
-import { ClusterError } from "../../../../lib/base/core/mod.ts";
+import { assertEquals } from "@std/assert";
 import type { AppSession } from "../../../../lib/cli/commands/apps/mod.ts";
 import { fitToCluster } from "../../../../lib/cli/commands/postgres/cluster_fit.ts";
 
@@ -12,24 +11,20 @@ interface Host {
   readonly isTrusted?: boolean;
 }
 
-/** A session whose master rejects a plan with an archive if there is a `refusal`. */
-function sessionWith(hosts: readonly Host[], refusal?: ClusterError): AppSession {
+function sessionWith(hosts: readonly Host[]): AppSession {
   const members = hosts.map(({ disk = "ssd", isTrusted = true }, index) => {
     // The plan of a new server places its program only on the first copy's host.
     const programs = index === 0 ? ["postgres"] : [];
     return { id: String(index), programs, isTrusted, isAway: false, tags: { disk } };
   });
-  const ask = (request: unknown): Promise<unknown> => {
-    const hasArchive = JSON.stringify(request).includes('"archive"');
-    return refusal && hasArchive ? Promise.reject(refusal) : Promise.resolve({ members });
-  };
+  const ask = (): Promise<unknown> => Promise.resolve({ members });
   const call = ({ node }: { node: string }): Promise<unknown> => {
     const megabytes = hosts[Number(node)]?.megabytes;
     if (megabytes === undefined) return Promise.reject(new Error("No answer"));
     return Promise.resolve({ metrics: [["muster_host_memory_bytes", megabytes * 2 ** 20]] });
   };
   const request = (): Promise<unknown> => Promise.resolve({ members });
-  return { ask, client: { call, request }, warn() {} } as unknown as AppSession;
+  return { ask, client: { call, request } } as unknown as AppSession;
 }
 
 Deno.test("a new server is sized for the smallest eligible host that answers", async () => {
@@ -43,13 +38,4 @@ Deno.test("a new server is sized for the smallest eligible host that answers", a
   for (const { hosts, expected } of cases) {
     assertEquals((await fitToCluster(sessionWith(hosts), OPTIONS)).hostMegabytes, expected);
   }
-});
-
-Deno.test("the archive is left off for an older member, but not for any other error", async () => {
-  const hasArchive = async (refusal?: ClusterError): Promise<boolean | undefined> =>
-    (await fitToCluster(sessionWith([], refusal), OPTIONS)).hasArchive;
-  assertEquals(await hasArchive(), true);
-  const older = new ClusterError("NOT_READY", "Upgrade n1", { details: { missing: ["n1"] } });
-  assertEquals(await hasArchive(older), false);
-  await assertRejects(() => hasArchive(new ClusterError("NOT_READY", "No master")), ClusterError);
 });

@@ -1,7 +1,7 @@
 /** `muster postgres` against real nodes, and a server whose script prints prepared replies. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { existsSync } from "node:fs";
-import { POSTGRES_MESSAGE } from "../../../../lib/hosting/apps/config/mod.ts";
+import { POSTGRES_MARK, POSTGRES_MESSAGE } from "../../../../lib/hosting/apps/config/mod.ts";
 import { LINK_KEY } from "../../../../lib/hosting/postgres/mod.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { freeRange } from "../../../support/free_ports.ts";
@@ -26,22 +26,26 @@ const URLS = {
   others: ["shop"],
 };
 
-async function deployServer(site: SecuredCluster): Promise<void> {
+async function deployServer(
+  site: SecuredCluster,
+  port: number,
+  env: object,
+  message: string,
+): Promise<void> {
   const project = `${site.folder}/db`;
   const postgres = {
     command:
       "exec flock -F data/lock /usr/bin/python3 -m http.server -b 127.0.0.1 $PORT 2>data/log",
-    tcp: { port: freeRange(1), primary: "http://127.0.0.1:$PORT/" },
+    tcp: { port, primary: "http://127.0.0.1:$PORT/" },
     minHealthyMs: 0,
   };
   const volumes = { data: { path: "data", copies: 1 } };
-  const application = { name: "db", secrets: [LINK_KEY], volumes, programs: { postgres } };
-  Deno.mkdirSync(project);
+  const application = { name: "db", secrets: [LINK_KEY], env, volumes, programs: { postgres } };
+  Deno.mkdirSync(project, { recursive: true });
   Deno.writeTextFileSync(`${project}/admin.py`, SCRIPT);
   Deno.writeTextFileSync(`${project}/services.json`, JSON.stringify(application));
-  await site.ok(`secret set db ${LINK_KEY}`, "the-link-key");
   const access = ["--clusterip", site.first.address, "--token", site.admin];
-  const { code, err } = await run(["deploy", project, "--message", POSTGRES_MESSAGE, ...access]);
+  const { code, err } = await run(["deploy", project, "--message", message, ...access]);
   assertEquals(code, 0, err);
 }
 
@@ -53,16 +57,38 @@ Deno.test("muster postgres links, unlinks and measures", {
     await using site = new SecuredCluster(folder, "--deploys");
     site.cluster.hasAllPermissions = true;
     await site.found();
-    await deployServer(site);
+    const port = freeRange(1);
+    await site.ok(`secret set db ${LINK_KEY}`, "the-link-key");
+    await deployServer(site, port, {}, "muster postgres 0.7.0, scripts 3");
     const volume = `${folder}/ada/volumes/db/data/data`;
     const reply = (value: object) =>
       Deno.writeTextFileSync(`${volume}/reply`, JSON.stringify(value));
     const lastWords = () => JSON.parse(Deno.readTextFileSync(`${volume}/words`));
 
-    await test.step("a plain link works with the scripts of 0.6.0", async () => {
-      reply({ url: "postgresql://shop@db/shop", works: true });
+    await test.step("old scripts are run only by the commands that an update may need", async () => {
+      const refused = [
+        "link db shop",
+        "unlink db shop",
+        "import db shop -",
+        "copy db shop staging",
+        "drop db shop",
+        "restore db shop --at 1m",
+        "set db work_mem=8MB",
+      ];
+      for (const command of refused) {
+        const { code, err } = await site.run(`postgres ${command}`);
+        assertMatch(err, /first run muster postgres update db/, command);
+        assertEquals([code, existsSync(`${volume}/words`)], [4, false]);
+      }
+      reply({});
+      await site.ok("postgres set db --accept-one-copy");
+      await deployServer(site, port, POSTGRES_MARK, POSTGRES_MESSAGE);
+    });
+
+    await test.step("a plain link stores one URL", async () => {
+      reply({ ...URLS, further: {}, works: true });
       assertMatch(await site.ok("postgres link db shop"), /"secrets": \["DATABASE_URL"\]/);
-      assertEquals(lastWords(), ["link", "shop"]);
+      assertEquals(lastWords(), ["links", "link", "shop", '{"suffixes":[],"extensions":[]}']);
     });
 
     await test.step("link passes its flags on, and overwrites no other value", async () => {
