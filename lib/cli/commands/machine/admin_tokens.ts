@@ -49,12 +49,12 @@ export async function grantMissingTokens(
   }
 }
 
-/** Revokes the tokens of a node's host. A 0.5.0 master does not do so when it removes the node. */
+/** Revokes the tokens of a node's host. A removal keeps them if no other admin's is permanent. */
 export function revokeAdminToken(cluster: Cluster, node: string): Promise<void> {
   return revoke(cluster, noteOf(node));
 }
 
-/** Revokes the tokens that were given to hosts that a master of 0.5.0 has removed. */
+/** Revokes the tokens that removed hosts have kept, such as the one that removed its own host. */
 export async function revokeOrphanedTokens(cluster: Cluster): Promise<void> {
   if (cluster.token === "") return;
   for (const { id, note, isOrphaned } of await cluster.tokens()) {

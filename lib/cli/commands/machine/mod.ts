@@ -24,6 +24,7 @@
  * | running a step, and progress                  | `session.ts`, `step_protocol.ts`    |
  * | what is known of a host                       | `host.ts`                           |
  * | the checks before any change                  | `checks.ts`, `ports.ts`             |
+ * | hosts that are too far behind to upgrade      | `outdated.ts`                       |
  * | the first node, names, addresses and settings | `plan.ts`, `addresses.ts`           |
  * | builds, system packages and the user pool     | `software.ts`                       |
  * | requests to the cluster                       | `cluster.ts`                        |

@@ -1,7 +1,7 @@
 /** Which hosts `machine reboot` takes, why it may not begin, and what will be down. */
 import type { AppView, DrainedProgram } from "../../../hosting/apps/protocol/mod.ts";
 import { isDestination } from "../../ssh/mod.ts";
-import { about, compareVersions, refuse } from "./checks.ts";
+import { about, refuse } from "./checks.ts";
 import { type Cluster, votes } from "./cluster.ts";
 import type { Host } from "./host.ts";
 import { type Inventory, isNameOf, takeInventory } from "./inventory.ts";
@@ -72,11 +72,8 @@ export async function hasLeftoverDrain(
 ): Promise<boolean> {
   if (!mark?.ownsDrain) return false;
   const drain = (await cluster.apps()).drained?.find(({ id }) => id === host.node);
-  if (drain === undefined) return false;
-  // `keepSites` tells a reboot's drain from an operator's. Members before 0.7.0 do not record it,
-  // so with any of those, the drain counts as the reboot's.
-  if (drain.keepSites) return true;
-  return (await cluster.versions()).values().some((each) => compareVersions(each, "0.7.0") < 0);
+  // `keepSites` tells a reboot's drain from an operator's.
+  return drain?.keepSites === true;
 }
 
 /** What is unavailable while a host is down, in spite of its drain. */

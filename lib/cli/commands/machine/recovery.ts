@@ -99,8 +99,7 @@ export class Recovery {
     if (this.#pending === undefined) return;
     const { first, plan: { run, warnings } } = this.#pending;
     this.#session.say("restoring the state", first.host);
-    const choice = run.id === undefined ? { at: run.startedAt } : { id: run.id };
-    const plan = await this.#run("restore", first, choice, run.cluster);
+    const plan = await this.#run("restore", first, { id: run.id }, run.cluster);
     if (plan.run.number !== run.number) {
       return this.#print(`Run ${run.number} has just been deleted. Restored`, plan);
     }

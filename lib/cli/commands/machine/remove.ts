@@ -1,6 +1,6 @@
 import { lossObstacle } from "../../../hosting/apps/copies/mod.ts";
 import type { VolumeList } from "../../../hosting/apps/protocol/mod.ts";
-import { ClusterError, isLive, sleep } from "../../../base/core/mod.ts";
+import { isLive, sleep } from "../../../base/core/mod.ts";
 import { type MemberView, readMemberView } from "../../../base/wire/mod.ts";
 import { readTokens } from "../../access/tokens.ts";
 import { UsageError } from "../../exit_code.ts";
@@ -112,13 +112,7 @@ async function endMembership(
   // Without `force`, the master refuses to remove the last replica of a replicated volume.
   const force = givenUp.some(({ replication }) => replication !== undefined);
   // The member that we ask may not know a forgotten member's ID, and then needs `force` too.
-  const removal = await cluster.remove(member.id, force || isForgotten).catch((error) => {
-    if (!isForgotten || ClusterError.from(error).code !== "UNKNOWN_MEMBER") throw error;
-    const advice = "run muster machine upgrade, and repeat this command";
-    throw failure(
-      `The cluster has forgotten ${member.name}, and is too old to remove it: ${advice}`,
-    );
-  });
+  const removal = await cluster.remove(member.id, force || isForgotten);
   for (const line of hostTokenLines(removal)) session.print("err", line);
   return readTokens(removal["keptTokens"]).map(({ id }) => id);
 }
@@ -183,9 +177,8 @@ export function copyWarnings(
 ): string[] {
   return volumes.flatMap((volume) => {
     const own = volume.copies.find(({ member }) => member.id === id);
-    // A master of version 0.5.0 reports only `previous`.
-    const previous = volume.previousCopies?.filter(({ member }) => member.id === id)
-      .map(({ directory }) => directory) ?? [own?.previous];
+    const previous = (volume.previousCopies ?? []).filter(({ member }) => member.id === id)
+      .map(({ directory }) => directory);
     // After a restore to another member, the old copy has the writes since the backup.
     const isUnused = own?.state === "old" || own?.state === "unclaimed";
     const paths = [isUnused && own.directory, ...previous].filter(Boolean);

@@ -14,6 +14,7 @@ import { hasBuild, type Host } from "./host.ts";
 import { type Inventory, saveInventory, takeInventory } from "./inventory.ts";
 import { MACHINE_SETTLE_MS } from "./limits.ts";
 import { currentLogin, destinationsOf, openHosts, openLogin } from "./logins.ts";
+import { refuseOutdated } from "./outdated.ts";
 import { awaitRedundancy, memberOf, sortForRestart } from "./restarts.ts";
 import { inParallel, isHost, type Session } from "./session.ts";
 import {
@@ -36,6 +37,7 @@ export async function upgrade(session: Session): Promise<void> {
     ...unitProblems(host),
     ...about(host, !inventory.hosts.includes(host) && "it is not a member, or is named twice"),
   ]));
+  await refuseOutdated(session, inventory.hosts);
   const packages = packageList(session, inventory.packages);
   const software = await planSoftware(session, hosts, packages);
   await checkVersions(cluster, software);
@@ -85,11 +87,17 @@ async function open(session: Session, named: readonly Host[]): Promise<Cluster> 
   ));
   const destinations = [...new Set(Object.values(login?.saved.ssh ?? {}))];
   const known = await inParallel(destinations, (each) => session.inspect(each));
-  const unfinished = [...named, ...known.filter(isHost)]
-    .filter(({ upgrade, isRemoved }) => upgrade !== "" && !isRemoved);
+  const hosts = [...named, ...known.filter(isHost)].filter(({ isRemoved }) => !isRemoved);
+  const unfinished = hosts.filter(({ upgrade }) => upgrade !== "");
+  // A stopped node that the login still lists may no longer be a member.
+  const inUse = hosts.filter((host) =>
+    host.isActive || host.upgrade !== "" || named.includes(host)
+  );
+  await refuseOutdated(session, inUse);
   const undo = async (host: Host) => {
     session.say("undoing an interrupted upgrade", host);
-    await session.start(host, "revert");
+    const report = await session.start(host, "revert");
+    for (const outcome of report("outcome")) session.say(outcome, host);
     host.upgrade = "cut";
   };
   for (const host of unfinished) if (host.upgrade === "cut" || !host.isActive) await undo(host);
@@ -168,8 +176,8 @@ async function replace(cluster: Cluster, host: Host, build: string): Promise<voi
   }
 }
 
-/** Commits a host's new build once it is healthy, and otherwise puts the previous one back. */
-async function verify(cluster: Cluster, host: Host, build: string): Promise<void> {
+/** @internal Commits a host's new build once it is healthy, and otherwise reverts it. */
+export async function verify(cluster: Cluster, host: Host, build: string): Promise<void> {
   const { session } = cluster;
   const member = memberOf(cluster, host);
   let warnings: string[] = [];
@@ -178,9 +186,29 @@ async function verify(cluster: Cluster, host: Host, build: string): Promise<void
     if (!session.args.isOn("force")) warnings = await cluster.awaitHealth(member);
   } catch (error) {
     session.warn(messageOf(error));
-    await session.start(host, "revert");
-    throw failure(`${host.destination}: build ${build} is not healthy; the previous build is back`);
+    const outcome = await revert(cluster, host, build);
+    throw failure(`${host.destination}: build ${build} is not healthy; ${outcome}`);
   }
   await session.step(host, "commit");
   session.sayHealthy(host, warnings);
+}
+
+/**
+ * Puts a host's previous build back, and returns what runs there now. If the new node was the last
+ * to join, the cluster's version may have risen. The previous build then exits, and `build` stays.
+ */
+async function revert(cluster: Cluster, host: Host, build: string): Promise<string> {
+  const { session } = cluster;
+  const report = await session.start(host, "revert");
+  const outcome = String(report("outcome"));
+  if (report("stays").length > 0) return outcome;
+  // The host watches its node only briefly, and a node that is slow to find the master exits later.
+  const hasJoined = await cluster.awaitQuorum(memberOf(cluster, host)).then(
+    () => true,
+    () => false,
+  );
+  if (hasJoined || (await session.reinspect(host.destination)).isActive) return outcome;
+  await session.start(host, "switch", build);
+  await session.step(host, "commit");
+  return `the previous build has exited, so build ${build} stays`;
 }

@@ -41,7 +41,7 @@ Deno.test("the first admin token is replaced only if machine init created the cl
   assertEquals(await isRenewed(CURRENT, "created with the cluster", "run ada"), true);
 });
 
-Deno.test("a user's note is not taken for a machine's, even if an older master does so", async () => {
+Deno.test("a user's note is not taken for a machine's, even if the master calls it orphaned", async () => {
   const revoked: string[] = [];
   const tokens = ["01900000-0000-7000-8000-000000000002", "ada"]
     .map((node, at) => ({ id: `a${at}`, note: `admin.token of node ${node}`, isOrphaned: true }));

@@ -19,7 +19,9 @@ const PROGRAMS: Readonly<Record<string, string>> = {
   systemctl: `${CUT}
     case "$*" in
       cat*) cat /etc/systemd/system/muster.service /etc/systemd/system/muster.service.d/*.conf ;;
-      start*) /usr/local/bin/muster >/run/node || rm /run/node ;;
+      start*) /usr/local/bin/muster >/run/node; echo $? >/run/status
+        grep -qx 0 /run/status || rm /run/node ;;
+      *ExecMainStatus*) cat /run/status ;;
       stop*) rm -f /run/node ;;
       list-unit-files*) cat /run/services ;;
       *DynamicUser*) cat /run/DynamicUser ;;

@@ -166,7 +166,8 @@ Deno.test("a removal names the unused copies that stay on the host", () => {
   };
   const copy = { member, id: "undated", bytes: null, directory: "/a" };
   assertMatch(warnings({ previousCopies: [copy] }), /db\/data.* from \/a$/);
-  assertMatch(warnings({ copies: [{ ...copy, state: "old", previous: "/b" }] }), /\/a, \/b$/);
+  const previousCopies = [{ ...copy, directory: "/b" }];
+  assertMatch(warnings({ copies: [{ ...copy, state: "old" }], previousCopies }), /\/a, \/b$/);
   assertEquals(warnings({ previousCopies: [{ ...copy, member: { id: "m", name: "bob" } }] }), "");
 });
 

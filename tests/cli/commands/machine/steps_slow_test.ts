@@ -164,6 +164,38 @@ test("a build that does not start is put back, wherever the step is killed", asy
   }
 });
 
+/** Upgrades from `a`, which exits as refused once `b` has raised the cluster's version. */
+async function upgradePastRollback(host: FakeHost): Promise<void> {
+  await host.upload("a", "[ ! -e /run/risen ] || exit 4; echo a");
+  await host.step("configure", ["a", "", ""]);
+  await host.step("resume", NODE);
+  await host.upload("b", ": >/run/risen; [ ! -e /run/broken ] || exit 1; echo b");
+  await host.step("switch", [...NODE, "b"]);
+}
+
+test("a build stays if the cluster refuses the previous one, wherever that is killed", async (host) => {
+  await upgradePastRollback(host);
+  for (let cut = 0;; cut++) {
+    host.write("/run/cut", `${cut}\n`);
+    const report = await host.step("revert", NODE);
+    const wasKilled = Number(host.read("/run/cut")) < 0;
+    Deno.removeSync(`${host.root}/run/cut`);
+    if (wasKilled && existsSync(`${host.root}/usr/lib/muster/.undo`)) continue;
+    assert(cut > 10);
+    assertEquals([host.read("/run/node"), (await host.inspect()).build], ["b", "b"]);
+    assertMatch(host.read(UNIT), /^# b/);
+    if (!wasKilled) assertMatch(String(report("outcome")), /so build b stays$/);
+    return;
+  }
+});
+
+test("a build that stays is reported, also if it does not start", async (host) => {
+  await upgradePastRollback(host);
+  host.write("/run/broken", "");
+  assertMatch(String((await host.step("revert", NODE))("error")), /b stays, but it does not start/);
+  assertEquals((await host.inspect()).build, "b");
+});
+
 test("what was running is put back, even if the link was changed by hand", async (host) => {
   const link = "/usr/local/bin/muster";
   await host.upload("a");

@@ -6,6 +6,7 @@
 import builds from "./builds.sh" with { type: "text" };
 import inspect from "./inspect.sh" with { type: "text" };
 import membership from "./membership.sh" with { type: "text" };
+import migrations from "./migrations.sh" with { type: "text" };
 import node from "./node.sh" with { type: "text" };
 import packages from "./packages.sh" with { type: "text" };
 import prelude from "./prelude.sh" with { type: "text" };
@@ -25,6 +26,7 @@ export const STEPS: string = [
   membership,
   userPool,
   restore,
+  migrations,
   upgrade,
   reboot,
   runStep,
