@@ -154,7 +154,7 @@ type Entry = "runs" | "waits" | "full";
 export class CallQueue<T extends PendingCall> {
   readonly concurrency: number;
   readonly capacity: number;
-  readonly #waiting = new PriorityQueue<T>();
+  readonly #waiting = new PriorityQueue<T>((item) => item);
   /** Invariant: 0 <= #running <= concurrency, and calls wait only at the upper bound. */
   #running = 0;
 

@@ -50,7 +50,7 @@ interface Backlog {
 }
 
 function emptyBacklog(): Backlog {
-  const waiting = new PriorityQueue<() => void>();
+  const waiting = new PriorityQueue<() => void>((resume) => resume);
   return { size: 0, characters: 0, active: 0, paused: 0, waiting, callers: new Map() };
 }
 

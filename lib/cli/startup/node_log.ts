@@ -129,8 +129,7 @@ export class NodeLog {
 
   #print(event: NodeEvent): void {
     if (this.#mode === "quiet") return;
-    const data =
-      (event.event === "line" ? event : jsonWithoutSecrets(event)) as unknown as JsonObject;
+    const data: JsonObject = event.event === "line" ? event : jsonWithoutSecrets(event);
     if (this.#mode === "json") {
       const { event: name, level: _level, ...fields } = data;
       this.#write(this.#json(levelOf(event), String(name), fields));

@@ -33,8 +33,8 @@ export class PriorityQueue<Item, Key = Item> {
   #arrivals = 0;
   #takes = 0;
 
-  /** `keyOf` identifies an item for `delete`; by default the item itself does. */
-  constructor(keyOf: (item: Item) => Key = (item) => item as unknown as Key) {
+  /** `keyOf` identifies an item for `delete`. */
+  constructor(keyOf: (item: Item) => Key) {
     this.#keyOf = keyOf;
   }
 

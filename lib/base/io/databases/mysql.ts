@@ -4,24 +4,23 @@ import { CONNECT_MS, type DriverConnection } from "./driver.ts";
 import { secureOptionsOf } from "./tls.ts";
 import type { DatabaseUrl } from "./url.ts";
 
-/** What the driver's types omit. */
-interface Internals {
+/** A connection, with what the driver's types omit. */
+type Connection = mysql.Connection & {
   readonly config: { readonly host: string };
   readonly stream: TLSSocket;
   readonly _handshakePacket?: { readonly serverVersion: string };
   startTLS(onSecure: (error?: Error) => void): void;
   _handleNetworkError(error: { code?: string }): void;
-}
+};
 
 /** Opens a connection to MySQL or MariaDB. */
 export async function connect(url: DatabaseUrl, onClosed: () => void): Promise<DriverConnection> {
   const inner = await logIn(url);
-  const { _handshakePacket: greeting } = inner as unknown as Internals;
   const connection = inner.promise();
   connection.on("error", onClosed);
   connection.on("end", onClosed);
   return {
-    hasBlocks: greeting?.serverVersion.includes("MariaDB") === true,
+    hasBlocks: inner._handshakePacket?.serverVersion.includes("MariaDB") === true,
     async query(text, parameters = []) {
       const [result] = parameters.length > 0
         ? await connection.execute(text, parameters as never[])
@@ -34,7 +33,7 @@ export async function connect(url: DatabaseUrl, onClosed: () => void): Promise<D
   };
 }
 
-function logIn({ base, options, tls }: DatabaseUrl): Promise<mysql.Connection> {
+function logIn({ base, options, tls }: DatabaseUrl): Promise<Connection> {
   const secure = secureOptionsOf(tls.trustsRds ? { ca: { text: rdsBundle() }, ...tls } : tls);
   const { username, password } = new URL(base);
   const connection = mysql.createConnection({
@@ -46,20 +45,19 @@ function logIn({ base, options, tls }: DatabaseUrl): Promise<mysql.Connection> {
     supportBigNumbers: true,
     maxPreparedStatements: 64,
     trace: false,
-  });
+  }) as Connection;
   // The driver takes no check of ours, and its own takes an IP address for "localhost". This runs
   // between the TLS handshake and the password.
-  const internals = connection as unknown as Internals;
-  const startTls = internals.startTLS.bind(internals);
-  internals.startTLS = (onSecure) =>
+  const startTls = connection.startTLS.bind(connection);
+  connection.startTLS = (onSecure) =>
     startTls((error) => {
-      const { config, stream } = internals;
+      const { config, stream } = connection;
       onSecure(error ?? secure?.checkServerIdentity(config.host, stream.getPeerCertificate(true)));
     });
   // When a server refuses a login and closes, a cancelled TLS write can overtake its reason.
-  const fail = internals._handleNetworkError.bind(internals);
+  const fail = connection._handleNetworkError.bind(connection);
   let isLoggedIn = false;
-  internals._handleNetworkError = (error) => {
+  connection._handleNetworkError = (error) => {
     if (isLoggedIn || error.code !== "ECANCELED") fail(error);
   };
   return new Promise((resolve, reject) => {
@@ -69,7 +67,7 @@ function logIn({ base, options, tls }: DatabaseUrl): Promise<mysql.Connection> {
     });
     connection.on("error", (error) => {
       if (isLoggedIn) return;
-      internals.stream.destroy();
+      connection.stream.destroy();
       reject(error);
     });
   });

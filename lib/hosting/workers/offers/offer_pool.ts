@@ -57,7 +57,7 @@ export class OfferPool implements Swept {
   readonly #clock: Clock;
   readonly #calls: ConnectionCalls;
   readonly #offerers = new Set<Offerer>();
-  readonly #waiting = new PriorityQueue<WaitingCall>();
+  readonly #waiting = new PriorityQueue<WaitingCall>((call) => call);
   readonly #streams = new Map<Pipe, Offerer>();
   readonly #sweep: DeadlineSweep<OfferPool>;
 

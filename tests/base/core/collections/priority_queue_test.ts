@@ -9,7 +9,7 @@ Deno.test("a priority queue agrees with a list that is searched for each take", 
     id: fc.nat(100),
   });
   const property = fc.property(fc.array(step, { maxLength: 150, size: "max" }), (steps) => {
-    const queue = new PriorityQueue<number>();
+    const queue = new PriorityQueue<number>((item) => item);
     const list = new Map<number, number>();
     let takes = 0;
     for (const [next, { act, priority, id }] of steps.entries()) {
@@ -35,7 +35,7 @@ Deno.test("a priority queue agrees with a list that is searched for each take", 
 });
 
 Deno.test("a steady supply of urgent items does not starve the others", () => {
-  const queue = new PriorityQueue<number>();
+  const queue = new PriorityQueue<number>((item) => item);
   for (const item of [-1, -2, -3]) queue.add(item, 1);
   const served: number[] = [];
   for (let item = 0; item < 3 * OLDEST_EVERY; item++) {
