@@ -85,7 +85,7 @@ export const SERVING_SERVICE = tableService("muster.serving", { from: "anyone" }
 export type ServingRequest = RequestOf<typeof SERVING_SERVICE>;
 
 /** Its reply. */
-export type ServingReply = Awaited<ReturnType<typeof SERVING_SERVICE.call>>;
+export type ServingReply = Awaited<ReturnType<(typeof SERVING_SERVICE)["call"]>>;
 
 /** A client must not be able to point a worker at another program's socket. */
 const socket = matching('"muster-" and 32 hexadecimal digits', /^muster-[\da-f]{32}$/);
