@@ -1,5 +1,5 @@
 import type { Hono } from "npm:hono@5.0.3/tiny";
-import { APPS_SERVICE, parseAppRequest } from "../hosting/apps/protocol/mod.ts";
+import { APPLICATIONS, APPS_SERVICE } from "../hosting/apps/protocol/mod.ts";
 import { type Clock, ClusterError, isJsonObject, type Json } from "../base/core/mod.ts";
 import { jsonAnswer } from "./answers.ts";
 import type { WithCaller } from "./key_routes.ts";
@@ -15,9 +15,15 @@ export function addAppRoutes(app: Hono<WithCaller>, clock: Clock): void {
       if (!isJsonObject(fields)) {
         throw new ClusterError("BAD_REQUEST", "The body must be an object");
       }
-      const body = parseAppRequest(requestOf(op, req.param(), fields)) as unknown as Json;
+      const body = APPLICATIONS.parse(requestOf(op, req.param(), fields)) as Json;
       const { client, timeoutMs, traceparent } = caller;
-      const call = { service: APPS_SERVICE, body, timeoutMs, traceparent, signal: req.raw.signal };
+      const call = {
+        service: APPS_SERVICE,
+        body,
+        timeoutMs,
+        traceparent,
+        signal: req.raw.signal,
+      };
       return jsonAnswer(await client.call(call));
     });
   }

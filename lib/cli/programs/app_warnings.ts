@@ -1,4 +1,4 @@
-import { APPS_SERVICE, type AppView } from "../../hosting/apps/protocol/mod.ts";
+import { APPLICATIONS, type AppView } from "../../hosting/apps/protocol/mod.ts";
 import { withClient } from "../access/with_client.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import type { CommandContext } from "../context.ts";
@@ -20,10 +20,16 @@ export function briefView(
   context: CommandContext,
   app: string,
 ): Promise<AppView | undefined> {
-  return withClient(args, context, async ({ client, timeoutMs }) => {
-    const view = await client.call({ service: APPS_SERVICE, body: { op: "show", app }, timeoutMs });
-    return view as unknown as AppView;
-  }, { wholeMs: APP_PROBLEMS_MS }).catch(() => undefined);
+  return withClient(
+    args,
+    context,
+    ({ client, timeoutMs }) =>
+      APPLICATIONS.call(
+        { op: "show", app },
+        (service, body) => client.call({ service, body, timeoutMs }),
+      ),
+    { wholeMs: APP_PROBLEMS_MS },
+  ).catch(() => undefined);
 }
 
 /** A warning as commands print it. */

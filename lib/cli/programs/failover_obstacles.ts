@@ -1,5 +1,5 @@
 import { copyStatus, copyText } from "../../hosting/apps/copies/mod.ts";
-import { type AppReply, APPS_SERVICE, type AppView } from "../../hosting/apps/protocol/mod.ts";
+import { APPLICATIONS, type AppView } from "../../hosting/apps/protocol/mod.ts";
 import { clusterPrograms } from "../../messaging/client/surveys/mod.ts";
 import { ClusterError } from "../../base/core/mod.ts";
 import { stopObstacle } from "../../base/wire/mod.ts";
@@ -37,6 +37,9 @@ function lacksDeploys(error: unknown): boolean {
 }
 
 async function deployedApps({ client, timeoutMs }: ClusterAccess): Promise<readonly AppView[]> {
-  const reply = await client.call({ service: APPS_SERVICE, body: { op: "list" }, timeoutMs });
-  return (reply as unknown as AppReply<"list">).apps;
+  const { apps } = await APPLICATIONS.call(
+    { op: "list" },
+    (service, body) => client.call({ service, body, timeoutMs }),
+  );
+  return apps;
 }

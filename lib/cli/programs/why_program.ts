@@ -1,6 +1,5 @@
 import {
-  APPS_SERVICE,
-  type AppView,
+  APPLICATIONS,
   type PlacementView,
   type RiskView,
 } from "../../hosting/apps/protocol/mod.ts";
@@ -23,13 +22,10 @@ export async function explainProgram(
   name: string,
 ): Promise<ProgramExplanation> {
   const [app = ""] = name.split("/");
-  const reply = await client.call({ service: APPS_SERVICE, body: { op: "show", app }, timeoutMs });
-  const { live, members, placement, risks = [] } = reply as unknown as AppView;
-  if (placement === undefined) {
-    const reason = "The master's version is too old to explain a placement: upgrade it, or see " +
-      `muster releases ${app}`;
-    throw new ClusterError("NOT_SUPPORTED", reason);
-  }
+  const { live, members, placement, risks } = await APPLICATIONS.call(
+    { op: "show", app },
+    (service, body) => client.call({ service, body, timeoutMs }),
+  );
   if (live === null) {
     throw new ClusterError(
       "APP_NOT_FOUND",

@@ -11,7 +11,6 @@ import {
   type NodeId,
   retry,
 } from "../../base/core/mod.ts";
-import { boolean, integer, nullable, object, shape, string } from "../../base/core/shapes/mod.ts";
 import { type LogRetention, LOGS_SERVICE } from "../logs/mod.ts";
 import type { MemberLogs } from "../logs/store/mod.ts";
 import { type HostNode, MasterRole, type Part, type SystemServices } from "../../base/part/mod.ts";
@@ -28,13 +27,17 @@ import type { AppDependencies } from "./dependencies.ts";
 import { DEPLOY_CALL_MS, REMOVAL_CHECK_MS, STREAM_READ_PAUSE_MS } from "./limits.ts";
 import type { Driver, MasterDependencies, OutageCause, VolumeRestores } from "./master/mod.ts";
 import {
-  APPS_SERVICE,
-  type AppView,
+  APPLICATIONS,
+  type AppOp,
+  type AppReply,
+  type AppRequest,
   checkVotersIsolate,
   DATABASE_SOFTWARE_SERVICE,
   DATABASE_USAGE_SERVICE,
   DISK_SERVICE,
   EXEC_SERVICE,
+  type ExecRequest,
+  type ExecResult,
   IMAGE_CHECK_SERVICE,
   IMAGES_SERVICE,
   needsOfAppRequest,
@@ -42,12 +45,12 @@ import {
   needsOfImageRequest,
   needsOfUsageRequest,
   notIsolated,
-  parseAppRequest,
   parseDiskRequest,
   parseSoftwareRequest,
   parseUsageRequest,
   PORT_CHECK_SERVICE,
   type ProjectView,
+  type TunnelResult,
   type VolumeList,
   withFilesOf,
 } from "./protocol/mod.ts";
@@ -62,20 +65,12 @@ import {
   LEASE_SERVICE,
   MASTER_SERVICE,
   PULL_SERVICE,
+  type Relayed,
   STANDBY_SERVICE,
   SYNC_SERVICE,
   VOLUMES_SERVICE,
 } from "./sync.ts";
 import type { ProxyPortOptions } from "./peers/mod.ts";
-
-/** An operator's request, as a member passes it on to the master. */
-interface Relayed {
-  readonly request: Json;
-  readonly principal: string | null;
-  readonly seesOutput: boolean;
-  /** Set if the caller's token lacks `admin`. */
-  readonly isRestricted?: boolean;
-}
 
 /** Deploys on one node. The code for the master, and for `--deploys`, loads when it is needed. */
 export class Apps implements Part {
@@ -83,40 +78,18 @@ export class Apps implements Part {
   readonly name = "apps";
   /** The services for operators, for members' agents, and for files. */
   readonly services: SystemServices = {
-    [APPS_SERVICE]: {
-      from: "anyone",
-      needs: (body) => needsOfAppRequest(parseAppRequest(body)),
-      token: "direct",
-      serve: (body, call) => this.#relay(body, call),
-    },
-    [MASTER_SERVICE]: {
-      from: "member",
-      needs: (body) => needsOfAppRequest(parseAppRequest(parseRelayed(body).request)),
-      serve: (body, call) => this.#operate(parseRelayed(body), call),
-    },
-    [SYNC_SERVICE]: {
-      from: "member",
-      serve: async (body, { from, signal }) =>
-        await (await this.#driver.begin()).sync(from as NodeId, body, signal) as unknown as Json,
-    },
-    [ACCESS_SERVICE]: { from: "member", serve: (body) => this.#mayRead(body) },
+    ...APPLICATIONS.offer((request, call) => this.#relay(request, call)),
+    ...MASTER_SERVICE.offer((relayed, call) => this.#operate(relayed, call)),
+    ...SYNC_SERVICE.offer(async (report, { from, signal }) =>
+      await (await this.#driver.begin()).sync(from as NodeId, report, signal)
+    ),
+    ...ACCESS_SERVICE.offer(({ member, app }) => this.#mayRead(member as NodeId, app)),
     [STORE_SERVICE]: { from: "member", serve: (body, call) => this.#serveStore(body, call) },
-    [CONTACT_SERVICE]: {
-      from: "member",
-      serve: (_body, { from }) => this.#accepted().peers.contactFor(from as NodeId) as Json,
-    },
-    [PORT_CHECK_SERVICE]: {
-      from: "anyone",
-      needs: (body) => [{ action: "operate", or: needToDeploy(body) }],
-      serve: async (_body, { signal }) => ({
-        problems: await this.#accepted().peers.check(signal),
-      }),
-    },
-    [IMAGE_CHECK_SERVICE]: {
-      from: "anyone",
-      needs: () => [{ action: "operate" }],
-      serve: () => this.#checkImages(),
-    },
+    ...CONTACT_SERVICE.offer((_, { from }) => this.#accepted().peers.contactFor(from as NodeId)),
+    ...PORT_CHECK_SERVICE.offer(async (_, { signal }) => ({
+      problems: await this.#accepted().peers.check(signal),
+    })),
+    ...IMAGE_CHECK_SERVICE.offer(() => this.#checkImages()),
     ...LOGS_SERVICE.offer(async (request, { signal }: ServedCall) => {
       const page = await (this.#accepting?.logs ?? this.#logs)?.read(request, signal);
       return page ?? { lines: [], next: 0, end: 0, isKnown: false };
@@ -142,24 +115,15 @@ export class Apps implements Part {
       serve: async (body) =>
         await this.#accepted().disk.serve(parseDiskRequest(body)) as unknown as Json,
     },
-    [EXEC_SERVICE]: {
-      from: "anyone",
-      needs: (body) => [needToDeploy(body)],
-      token: "direct",
-      serve: (body, call) => this.#relayCommand(body, call),
-    },
-    [COMMAND_SERVICE]: {
-      from: "voter",
-      serve: (body, call) => (this.#commands ?? this.#accepted().commands).serve(body, call),
-    },
-    [ISOLATED_COMMAND_SERVICE]: {
-      from: "voter",
-      serve: (body, call) => {
-        const { isolates, commands } = this.#accepted();
-        if (isolates) return commands.serve(body, call);
-        throw notIsolated("A token without admin", [this.#node.self.name]);
-      },
-    },
+    ...EXEC_SERVICE.offer((request, call) => this.#relayCommand(request, call)),
+    ...COMMAND_SERVICE.offer((request, call) =>
+      (this.#commands ?? this.#accepted().commands).serve(request, call)
+    ),
+    ...ISOLATED_COMMAND_SERVICE.offer((request, call) => {
+      const { isolates, commands } = this.#accepted();
+      if (isolates) return commands.serve(request, call);
+      throw notIsolated("A token without admin", [this.#node.self.name]);
+    }),
     [VOLUMES_SERVICE]: {
       from: "voter",
       serve: (body, call) => this.#accepted().volumes.serve(body, call),
@@ -179,7 +143,8 @@ export class Apps implements Part {
       token: "direct",
       serve: async (body, call) => {
         const { relayImageRequest } = await import("./images/mod.ts");
-        const ask = (request: Json) => this.#readForStream(request, call);
+        const ask = (request: Json) =>
+          this.#readForStream(APPLICATIONS.parse(request), call) as Promise<Json>;
         return await relayImageRequest(this.#below.rpc.client, ask, body, call);
       },
     },
@@ -344,10 +309,12 @@ export class Apps implements Part {
     // If this node has no replica of the state, it has no records, and only the master can tell.
     const mayHaveCopy = this.records.size === 0 && DEPLOYS_TAG in tags;
     if (!hasCopy && !mayHaveCopy) return;
-    const relayed = { request: { op: "volumes" }, principal: null, seesOutput: false, waitMs: 0 };
-    const list = await leaderCalls.call(MASTER_SERVICE, relayed, REMOVAL_CHECK_MS, undefined, true)
-      .catch((error) => hasCopy ? Promise.reject(error) : { volumes: [] });
-    for (const volume of (list as unknown as VolumeList).volumes) {
+    const operator = { principal: null, seesOutput: false, waitMs: 0 };
+    const list = await MASTER_SERVICE.call(
+      { ...operator, request: { op: "volumes" } },
+      (service, body) => leaderCalls.call(service, body, REMOVAL_CHECK_MS, undefined, true),
+    ).catch((error) => hasCopy ? Promise.reject(error) : { volumes: [] });
+    for (const volume of (list as VolumeList).volumes) {
       const obstacle = lossObstacle(volume.replication?.copies ?? [], id);
       if (obstacle === undefined) continue;
       const reason = `${name} has a copy of ${volume.app}/${volume.name}, and ${obstacle}`;
@@ -401,9 +368,11 @@ export class Apps implements Part {
     return { ...this.#below, node: this.#node, table: this.#table, secrets: this.#secrets() };
   }
 
-  async #relay(body: Json, { principal, rights, deadline, signal }: ServedCall): Promise<Json> {
+  async #relay(
+    request: AppRequest,
+    { principal, rights, deadline, signal }: ServedCall,
+  ): Promise<AppReply> {
     const { clock, ids } = this.#node.ports;
-    const request = parseAppRequest(body);
     // This member's own retries must not start a second rollout either.
     if (request.op === "deploy" || request.op === "rollback" || request.op === "undeploy") {
       request.requestId ??= ids.next();
@@ -422,22 +391,22 @@ export class Apps implements Part {
     };
     const timeoutMs = Math.max(1, Math.min(deadline - clock.now(), waitMs + 3 * DEPLOY_CALL_MS));
     const { leaderCalls } = this.#below.state;
-    const reply = await leaderCalls.call(
-      MASTER_SERVICE,
-      relayed as unknown as Json,
-      timeoutMs,
-      signal,
-      true,
+    const reply = await MASTER_SERVICE.call(
+      relayed,
+      (service, body) => leaderCalls.call(service, body, timeoutMs, signal, true),
     );
     if (request.op !== "project" || !this.#below.membership.isSecured) return reply;
     const mayDeploy = (app: string) => rights?.allows(needToDeploy({ app })) === true;
-    return withFilesOf(reply as unknown as ProjectView, mayDeploy) as unknown as Json;
+    return withFilesOf(reply as ProjectView, mayDeploy);
   }
 
   /** Asks the master again after a failover. A client repeats its requests, but not its streams. */
-  #readForStream(body: Json, call: ServedCall): Promise<Json> {
+  #readForStream<Op extends AppOp>(
+    request: AppRequest & { op: Op },
+    call: ServedCall,
+  ): Promise<AppReply<Op>> {
     const { clock } = this.#node.ports;
-    return retry(clock, () => this.#relay(body, call), {
+    return retry(clock, () => this.#relay(request, call) as Promise<AppReply<Op>>, {
       pauseMs: STREAM_READ_PAUSE_MS,
       giveUpAt: clock.now() + DEPLOY_CALL_MS,
       signals: [call.signal],
@@ -445,7 +414,10 @@ export class Apps implements Part {
     });
   }
 
-  async #operate(relayed: Relayed, { from, signal }: ServedCall): Promise<Json> {
+  async #operate(
+    { request, ...relayed }: Relayed,
+    { from, signal }: ServedCall,
+  ): Promise<AppReply> {
     const driver = await this.#driver.begin();
     const { OperatorRequest } = await import("./master/mod.ts");
     // A member that may not vote is not believed about its client's rights.
@@ -456,18 +428,20 @@ export class Apps implements Part {
       isViaVoter: mayVote,
       signal,
     };
-    const request = parseAppRequest(relayed.request);
-    return await new OperatorRequest(this.#dependencies, driver, operator).serve(
-      request,
-    ) as unknown as Json;
+    return await new OperatorRequest(this.#dependencies, driver, operator).serve(request);
   }
 
-  async #relayCommand(body: Json, call: ServedCall): Promise<Json> {
+  async #relayCommand(request: ExecRequest, call: ServedCall): Promise<ExecResult | TunnelResult> {
     const { relayCommand } = await import("./exec/mod.ts");
-    const show = async (app: string) =>
-      await this.#readForStream({ op: "show", app }, call) as unknown as AppView;
+    const show = (app: string) => this.#readForStream({ op: "show", app }, call);
     const asksMaster = this.#commands === undefined;
-    return await relayCommand(this.#node, this.#below, asksMaster ? show : undefined, body, call);
+    return await relayCommand(
+      this.#node,
+      this.#below,
+      asksMaster ? show : undefined,
+      request,
+      call,
+    );
   }
 
   async #serveStore(body: Json, { from, signal }: ServedCall): Promise<Json> {
@@ -500,27 +474,10 @@ export class Apps implements Part {
     throw new ClusterError("NOT_SUPPORTED", reason);
   }
 
-  async #mayRead(body: Json): Promise<boolean> {
-    accessRequest(body, ACCESS_SERVICE);
-    const { member: id, app } = body as { member: NodeId; app: string };
+  async #mayRead(id: NodeId, app: string): Promise<boolean> {
     const driver = await this.#driver.begin();
     const record = (await driver.read()).get(app);
     const host = driver.roster.host(id);
     return record !== undefined && host !== undefined && isAdmitted(record, host);
   }
-}
-
-const accessRequest = object({ member: string, app: string });
-
-const relayedRequest = object({
-  request: shape({}, () => {}),
-  principal: nullable(string),
-  seesOutput: boolean,
-  // It marks the call as a long poll.
-  waitMs: integer(0),
-}, { isRestricted: boolean });
-
-function parseRelayed(body: Json): Relayed {
-  relayedRequest(body, MASTER_SERVICE);
-  return body as unknown as Relayed;
 }

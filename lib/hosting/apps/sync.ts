@@ -1,17 +1,76 @@
 import { type Millis, type NodeId, RESERVED_TAG_PREFIX } from "../../base/core/mod.ts";
-import type { PeerMember, RouteRedirect, SharedProgram } from "../web/mod.ts";
+import {
+  boolean,
+  integer,
+  nullable,
+  object,
+  reply,
+  shape,
+  singleService,
+  string,
+  type TypeOf,
+  unchecked,
+} from "../../base/core/shapes/mod.ts";
+import type { PeerContact, PeerMember, RouteRedirect, SharedProgram } from "../web/mod.ts";
+import {
+  APPLICATIONS,
+  type AppReply,
+  type AppRequest,
+  EXEC_OPERATION,
+  needsOfAppRequest,
+} from "./protocol/mod.ts";
 import type { AppReport, Assignment } from "./rollout/mod.ts";
 
-/** The master's service for members that accept deploys: it takes a {@linkcode SyncRequest}. */
-export const SYNC_SERVICE = "muster.apps-sync";
-/** The master's service for operators' requests: it takes `{request, principal}`. */
-export const MASTER_SERVICE = "muster.apps-master";
-/** The master's service that says whether a member may have files: it takes `{node, app}`. */
-export const ACCESS_SERVICE = "muster.apps-access";
-/** A member's service for a command that a voter has authorized: it takes an `ExecRequest`. */
-export const COMMAND_SERVICE = "muster.apps-command";
+/** The master's service for members that accept deploys. Its `Roster` validates their reports. */
+export const SYNC_SERVICE = singleService("muster.apps-sync", { from: "member" }, {
+  request: unchecked<SyncRequest>(),
+  reply: reply<SyncReply>(),
+});
+
+const relayed = object({
+  request: shape<AppRequest>({}, (request) => void APPLICATIONS.parse(request)),
+  principal: nullable(string),
+  seesOutput: boolean,
+  /** It marks the call as a long poll. */
+  waitMs: integer(0),
+}, {
+  /** Set if the caller's token lacks `admin`. */
+  isRestricted: boolean,
+});
+
+/** An operator's request, as a member passes it on to the master. */
+export type Relayed = TypeOf<typeof relayed>;
+
+/** The master's service for operators' requests. */
+export const MASTER_SERVICE = singleService("muster.apps-master", { from: "member" }, {
+  request: relayed,
+  reply: reply<AppReply>(),
+  rights: [{
+    description: "those of `request`",
+    needs: ({ request }) => needsOfAppRequest(request),
+  }],
+});
+
+/** The master's service that says whether a member may have an application's files. */
+export const ACCESS_SERVICE = singleService("muster.apps-access", { from: "member" }, {
+  request: object({ member: string, app: string }),
+  reply: reply<boolean>(),
+});
+
+/** A member's service for a command that a voter has authorized. */
+export const COMMAND_SERVICE = singleService(
+  "muster.apps-command",
+  { from: "voter" },
+  EXEC_OPERATION,
+);
+
 /** As `COMMAND_SERVICE`, for a caller without `admin`: only a member that isolates serves it. */
-export const ISOLATED_COMMAND_SERVICE = "muster.apps-isolated-command";
+export const ISOLATED_COMMAND_SERVICE = singleService(
+  "muster.apps-isolated-command",
+  { from: "voter" },
+  EXEC_OPERATION,
+);
+
 /** A member's service for the master's requests about volumes: it takes a `VolumeRequest`. */
 export const VOLUMES_SERVICE = "muster.apps-volumes";
 /** The master's service for holders of volumes with a standby: it takes a `HolderReport`. */
@@ -20,8 +79,13 @@ export const LEASE_SERVICE = "muster.apps-lease";
 export const STANDBY_SERVICE = "muster.apps-standby";
 /** A member's service for a pull that a voter has authorized: it takes a `PullOrder`. */
 export const PULL_SERVICE = "muster.apps-pull";
-/** A member's service that tells another how its proxy is reached: a `PeerContact`, or `null`. */
-export const CONTACT_SERVICE = "muster.apps-proxy";
+
+/** A member's service that tells another how its proxy is reached. */
+export const CONTACT_SERVICE = singleService("muster.apps-proxy", { from: "member" }, {
+  request: unchecked<null>(),
+  reply: reply<PeerContact | null>(),
+});
+
 /** Among the reported tags of a member that isolates. */
 export const ISOLATES_TAG: string = `${RESERVED_TAG_PREFIX}isolates`;
 export { DEPLOYS_TAG } from "./protocol/mod.ts";

@@ -1,10 +1,10 @@
 import {
+  APPLICATIONS,
   type AppReply,
   type AppRequest,
-  APPS_SERVICE,
 } from "../../../hosting/apps/protocol/mod.ts";
 import { FailoverClient } from "../../../messaging/client/mod.ts";
-import type { ClusterError, Json, Millis } from "../../../base/core/mod.ts";
+import type { ClusterError, Millis } from "../../../base/core/mod.ts";
 import type { ClusterTarget } from "../../access/with_client.ts";
 import { APP_REQUEST_MS } from "./limits.ts";
 
@@ -41,13 +41,11 @@ export class AppClient implements AsyncDisposable {
   ): Promise<AppReply<Request["op"]>> {
     // `follow` is a long poll: the master may wait this long for a rollout to change.
     const waitMs = request.op === "follow" ? request.waitMs : 0;
-    const body = request as unknown as Json;
-    const reply = await this.client.askMaster(APPS_SERVICE, body, {
-      timeoutMs,
-      signal,
-      onFailure,
-    }, waitMs);
-    return reply as unknown as AppReply<Request["op"]>;
+    const patience = { timeoutMs, signal, onFailure };
+    return await APPLICATIONS.call<Request["op"]>(
+      request,
+      (service, body) => this.client.askMaster(service, body, patience, waitMs),
+    );
   }
 
   /** Disconnects. */

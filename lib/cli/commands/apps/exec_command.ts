@@ -6,7 +6,7 @@ import {
   type ExecResult,
   type ExecStarted,
 } from "../../../hosting/apps/protocol/mod.ts";
-import { ClusterError, diskMessageOf, type Json, OUTCOME_UNKNOWN } from "../../../base/core/mod.ts";
+import { ClusterError, diskMessageOf, OUTCOME_UNKNOWN } from "../../../base/core/mod.ts";
 import { openStream, type Stream } from "../../../base/streams/mod.ts";
 import { withClient } from "../../access/with_client.ts";
 import { CLUSTER_FLAG, integerOf, JSON_FLAG } from "../../arguments/flag_values.ts";
@@ -83,9 +83,9 @@ export const execCommand: Command = {
     if (streams === undefined) throw new ClusterError("NOT_SUPPORTED", "No standard streams here");
     const request = requestOf(args, context, streams);
     return await withClient(args, context, async ({ client }) => {
-      const call = { service: EXEC_SERVICE, body: request as unknown as Json };
       // A shell may be idle for hours. The connections notice a peer that has gone silent.
-      const open = (options: object) => client.call({ ...call, ...options });
+      const open = (options: object) =>
+        EXEC_SERVICE.call(request, (service, body) => client.call({ service, body, ...options }));
       await using stream: ExecStream = openStream({ idleMs: 0 }, open);
       return await attend(stream, request, streams, context, args.isOn("json"));
     }, {});
@@ -118,23 +118,26 @@ function requestOf(
   const [hasTerminal, detach] = [args.isOn("tty"), args.isOn("detach")];
   if (hasTerminal && detach) throw new UsageError("A detached command cannot have a terminal");
   const user = ["USER", "USERNAME", "LOGNAME"].map((each) => environment(each)).find(Boolean);
+  const program = flag("program");
   const term = /^[\w.+-]{1,64}$/.exec(environment("TERM") ?? "")?.[0] ?? "xterm";
   return {
     app,
     command,
-    program: flag("program"),
+    ...program !== undefined && { program },
     ...workerOf(args),
-    member,
+    ...member !== undefined && { member },
     detach,
-    user: user && sanitize(user).slice(0, 128),
+    ...user && { user: sanitize(user).slice(0, 128) },
     ...hasTerminal && { window: streams.window(), term },
   };
 }
 
 function workerOf(args: ParsedArguments): Pick<ExecRequest, "worker"> {
-  const worker = { number: integerOf(args, "index", 1), user: args.text("user") };
+  const number = integerOf(args, "index", 1);
+  const user = args.text("user");
+  const worker = { ...number && { number }, ...user !== undefined && { user } };
   if (args.isOn("worker")) return { worker };
-  if ((worker.number ?? worker.user) === undefined) return {};
+  if ((number ?? user) === undefined) return {};
   throw new UsageError("--index and --user apply only with --worker");
 }
 

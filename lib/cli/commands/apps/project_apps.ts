@@ -1,7 +1,7 @@
 /** Asks the master for a project's applications: a name like `PROJECT-web` proves nothing. */
 import { ClusterError } from "../../../base/core/mod.ts";
 import { suggestion } from "../../../base/core/shapes/mod.ts";
-import { APPS_SERVICE, type ProjectView } from "../../../hosting/apps/protocol/mod.ts";
+import { APPLICATIONS, type ProjectView } from "../../../hosting/apps/protocol/mod.ts";
 import type { ClusterAccess, ClusterTarget } from "../../access/with_client.ts";
 import { AppClient } from "./app_client.ts";
 import { PROJECT_CHECK_MS } from "./limits.ts";
@@ -74,7 +74,8 @@ async function peekProject(
   project: string,
 ): Promise<ProjectView | undefined> {
   const timeoutMs = Math.min(access.timeoutMs, PROJECT_CHECK_MS);
-  const call = { service: APPS_SERVICE, body: { op: "project", project }, timeoutMs };
-  return await access.client.call(call)
-    .then((view) => view as unknown as ProjectView, () => undefined);
+  return await APPLICATIONS.call(
+    { op: "project", project },
+    (service, body) => access.client.call({ service, body, timeoutMs }),
+  ).catch(() => undefined);
 }

@@ -9,10 +9,12 @@ export async function checkProxyPorts(
   { app, members }: DeployPlan,
 ): Promise<void> {
   const { client, signal } = session;
-  const request = { service: PORT_CHECK_SERVICE, body: { app }, timeoutMs: PROXY_CHECK_MS, signal };
   const found = members.filter(({ isAway }) => !isAway).map(async ({ id: node, name }) => {
     try {
-      const { problems } = await client.call({ ...request, node }) as { problems: string[] };
+      const { problems } = await PORT_CHECK_SERVICE.call(
+        { app },
+        (service, body) => client.call({ service, body, node, timeoutMs: PROXY_CHECK_MS, signal }),
+      );
       return problems.map(String);
     } catch (error) {
       return signal.aborted ? [] : [`${name} has not checked the proxy ports: ${messageOf(error)}`];

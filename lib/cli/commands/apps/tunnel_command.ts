@@ -71,7 +71,7 @@ export const tunnelCommand: Command = {
         };
         return openStream(
           { idleMs: 0, signal: over.signal },
-          (options) => client.call({ service: EXEC_SERVICE, body, ...options }),
+          (options) => client.call({ service: EXEC_SERVICE.name, body, ...options }),
         );
       };
       const found = await open("find").result;

@@ -151,7 +151,7 @@ export class Cluster {
       await using client = await this.#connect([address]);
       const node = client.node.id;
       await client.call({
-        service: IMAGE_CHECK_SERVICE,
+        service: IMAGE_CHECK_SERVICE.name,
         body: {},
         node,
         timeoutMs: MACHINE_REQUEST_MS,

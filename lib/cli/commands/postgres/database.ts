@@ -11,7 +11,7 @@ import {
   type ExecRequest,
   type ExecResult,
 } from "../../../hosting/apps/protocol/mod.ts";
-import { ClusterError, type Json, type Millis } from "../../../base/core/mod.ts";
+import { ClusterError, type Millis } from "../../../base/core/mod.ts";
 import { openStream, type Stream, type StreamLimits } from "../../../base/streams/mod.ts";
 import type { AppSession } from "../apps/mod.ts";
 import { type Database, databaseIn, onceReported } from "../../programs/database_servers.ts";
@@ -84,7 +84,7 @@ export class RemoteScript implements AsyncDisposable {
     limits: StreamLimits,
     outputBytes: number = Infinity,
   ) {
-    const call = { service: EXEC_SERVICE, body: request as unknown as Json };
+    const call = { service: EXEC_SERVICE.name, body: request };
     this.stream = openStream(limits, (options) => client.call({ ...call, ...options }));
     this.#purpose = purpose;
     this.#outputBytes = outputBytes;

@@ -5,12 +5,12 @@ import {
   isLoopback,
   isMetadataInBounds,
   type IsolationOptions,
-  type Json,
   type Metric,
   needToDeploy,
   type NodeId,
   parseAddress,
 } from "../../../base/core/mod.ts";
+import type { Send } from "../../../base/core/shapes/mod.ts";
 import type { LogRetention } from "../../logs/mod.ts";
 import { MemberLogs } from "../../logs/store/mod.ts";
 import type { HostNode } from "../../../base/part/mod.ts";
@@ -118,12 +118,13 @@ export async function acceptDeploys(
   const processes = await workers.processes();
   checkPermission(() => processes.check("sh"));
   const master = new LeaderCalls(node.ports.clock, consensus, trustedCalls(node, below));
+  const toMaster = (signal?: AbortSignal): Send => (service, body) =>
+    master.call(service, body, DEPLOY_CALL_MS, signal, true);
   const files = await openReleaseFiles({
     node,
     sandbox: isolation && processes,
     members: rpc.client,
-    mayRead: async (member, app) =>
-      await master.call(ACCESS_SERVICE, { member, app }, DEPLOY_CALL_MS, undefined, true) === true,
+    mayRead: async (member, app) => await ACCESS_SERVICE.call({ member, app }, toMaster()) === true,
     mayDeploy: ({ rights, principal = "" }, app) => {
       const need = needToDeploy({ app });
       // A call that another member has passed on has a principal, but no rights.
@@ -192,8 +193,7 @@ export async function acceptDeploys(
         }),
       log: (line) => logs.add(line),
     },
-    (request, timeoutMs, signal) =>
-      master.call(SYNC_SERVICE, request as unknown as Json, timeoutMs, signal, true),
+    (request, signal) => SYNC_SERVICE.call(request, toMaster(signal)),
   );
   const cron = new CronRunner({
     clock: node.ports.clock,

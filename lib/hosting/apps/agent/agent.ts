@@ -11,7 +11,7 @@ import { upgradedAgentFormat } from "../../../base/migrations/releases/mod.ts";
 import type { RouteRedirect } from "../../web/mod.ts";
 import type { CronDependencies } from "../cron/mod.ts";
 import type { KeptRelease } from "../disk_usage/mod.ts";
-import { DEPLOY_CALL_MS, DEPLOY_RETRY_MS, DEPLOY_TICK_MS, REPORT_WAIT_MS } from "../limits.ts";
+import { DEPLOY_RETRY_MS, DEPLOY_TICK_MS, REPORT_WAIT_MS } from "../limits.ts";
 import type { Arrival } from "../protocol/mod.ts";
 import type { Assignment } from "../rollout/mod.ts";
 import { ISOLATES_TAG, type PeerDirectory, type SyncReply, type SyncRequest } from "../sync.ts";
@@ -32,7 +32,7 @@ const FORMAT = 1;
 const ISOLATED_FORMAT = 2;
 
 /** Sends a report to the master. */
-export type Sync = (request: SyncRequest, timeoutMs: number, signal: AbortSignal) => Promise<Json>;
+export type Sync = (request: SyncRequest, signal: AbortSignal) => Promise<SyncReply>;
 
 /** The section `deploys` of a member's status, which `muster health --wait` reads. */
 export type DeployReadiness = {
@@ -91,7 +91,7 @@ export class Agent {
     }
     this.#peers = peers as PeerDirectory | undefined;
     this.#redirects = redirects as RouteRedirect[] | undefined;
-    const states = apps as unknown as Record<string, LocalState>;
+    const states = apps as Record<string, LocalState>;
     if (format === this.#formatOf(states)) return states;
     // Without its sandbox, a release is installed again from the verified files.
     if (format === ISOLATED_FORMAT && !this.#dependencies.isolates) {
@@ -275,7 +275,7 @@ export class Agent {
           reports,
           ...portProblems.length > 0 && { portProblems },
         };
-        const reply = await this.#sync(request, DEPLOY_CALL_MS, signal) as unknown as SyncReply;
+        const reply = await this.#sync(request, signal);
         if (this.#over.signal.aborted) return;
         failures = 0;
         this.#sources = reply.sources;

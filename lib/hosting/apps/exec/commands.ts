@@ -21,7 +21,7 @@ import {
   type ExecRequest,
   type ExecResult,
   parseExecInput,
-  parseExecRequest,
+  type TunnelResult,
 } from "../protocol/mod.ts";
 import {
   ATTACHED_COMMANDS,
@@ -54,8 +54,7 @@ export class Commands {
   }
 
   /** Runs a command for a caller that is authorized. A detached one is answered at its start. */
-  serve(body: Json, call: ServedCall): Promise<Json> {
-    const request = parseExecRequest(body);
+  serve(request: ExecRequest, call: ServedCall): Promise<ExecResult | TunnelResult> {
     const { phase, self: { name } } = this.#node;
     if (phase !== "member" || this.#over.signal.aborted) throw this.#stopping();
     if (request.tunnel) return this.#tunnels.serve(request, call).then(({ port }) => ({ port }));
@@ -68,7 +67,7 @@ export class Commands {
     const running = this.#run(request, call, () => resolve({ code: 0 })).then(resolve, reject)
       .finally(() => this.#running.delete(running));
     this.#running.add(running);
-    return promise as unknown as Promise<Json>;
+    return promise;
   }
 
   /** Ends all commands, including the detached ones. */
@@ -77,7 +76,7 @@ export class Commands {
     await Promise.all(this.#running);
   }
 
-  async #stopRun({ app, stop: run }: ExecRequest, { principal }: ServedCall): Promise<Json> {
+  async #stopRun({ app, stop: run }: ExecRequest, { principal }: ServedCall): Promise<ExecResult> {
     const stop = this.#stoppers.get(`${app}/${run}`);
     if (stop === undefined) {
       const reason = `${this.#node.self.name} is not running a command ${run} of ${app}`;
@@ -122,7 +121,10 @@ export class Commands {
     };
     const start = startIn(live, invocation);
     const masker = new Masker(Object.values(maskedSecrets(start)));
-    note("info", describe({ ...request, program }, worker?.number, call.principal, masker));
+    note(
+      "info",
+      describe({ ...request, ...program && { program } }, worker?.number, call.principal, masker),
+    );
     let process: RunningCommand;
     try {
       process = worker === undefined

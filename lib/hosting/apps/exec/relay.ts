@@ -1,4 +1,4 @@
-import { ClusterError, type Json, lacksAdmin, type NodeId } from "../../../base/core/mod.ts";
+import { ClusterError, lacksAdmin, type NodeId } from "../../../base/core/mod.ts";
 import type { HostNode } from "../../../base/part/mod.ts";
 import type { ServedCall } from "../../../base/rpc/mod.ts";
 import { STREAM_TIMEOUT_MS } from "../../../base/streams/mod.ts";
@@ -7,7 +7,9 @@ import {
   type AppView,
   checkVotersIsolate,
   EXEC_SERVICE,
-  parseExecRequest,
+  type ExecRequest,
+  type ExecResult,
+  type TunnelResult,
 } from "../protocol/mod.ts";
 import { COMMAND_SERVICE, ISOLATED_COMMAND_SERVICE } from "../sync.ts";
 import { chooseOnceReported } from "./choose_member.ts";
@@ -21,11 +23,11 @@ export async function relayCommand(
   node: HostNode,
   { membership, rpc }: Pick<AppDependencies, "membership" | "rpc">,
   show: ((app: string) => Promise<AppView>) | undefined,
-  body: Json,
+  request: ExecRequest,
   { rights, principal, pipe, signal }: ServedCall,
-): Promise<Json> {
-  const { app, program, member, tunnel } = parseExecRequest(body);
-  if (pipe === undefined) throw new ClusterError("BAD_REQUEST", `${EXEC_SERVICE} is a stream`);
+): Promise<ExecResult | TunnelResult> {
+  const { app, program, member, tunnel } = request;
+  if (pipe === undefined) throw new ClusterError("BAD_REQUEST", `${EXEC_SERVICE.name} is a stream`);
   const isRestricted = lacksAdmin(rights);
   if (isRestricted && show !== undefined) checkMembers(await show(app));
   // With `admin`, a named member needs no master, so that commands can be run without a quorum.
@@ -36,11 +38,13 @@ export async function relayCommand(
     : await chooseOnceReported(node.ports.clock, { program, self: node.id, signal }, () =>
       show(app));
   // The other member logs the command line, but it may not be trusted to.
-  const request = `${tunnel ? `tunnel ${app}/${program}` : `exec ${app}`} on ${name}`;
-  node.events.emit({ event: "action", principal: principal ?? null, request, status: 202 });
-  const service = isRestricted ? ISOLATED_COMMAND_SERVICE : COMMAND_SERVICE;
-  const call = { service, body, principal, pipe, signal };
-  return await rpc.client.call(id as NodeId, { ...call, timeoutMs: STREAM_TIMEOUT_MS });
+  const action = `${tunnel ? `tunnel ${app}/${program}` : `exec ${app}`} on ${name}`;
+  node.events.emit({ event: "action", principal: principal ?? null, request: action, status: 202 });
+  const options = { principal, pipe, signal, timeoutMs: STREAM_TIMEOUT_MS };
+  return await (isRestricted ? ISOLATED_COMMAND_SERVICE : COMMAND_SERVICE).call(
+    request,
+    (service, body) => rpc.client.call(id as NodeId, { service, body, ...options }),
+  );
 }
 
 /** What a command leaves in a build cache or a shared volume can reach the other members. */

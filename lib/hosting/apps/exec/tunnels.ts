@@ -18,14 +18,15 @@ export class Tunnels {
   }
 
   /** Serves a caller that is authorized. */
-  async serve({ app, program, tunnel, to }: ExecRequest, call: ServedCall): Promise<TunnelResult> {
+  async serve(request: ExecRequest, call: ServedCall): Promise<TunnelResult> {
+    const { app, program, tunnel } = request;
     const { pipe, principal = "anonymous" } = call;
     if (pipe === undefined) throw new ClusterError("BAD_REQUEST", "A tunnel needs a stream");
     if (this.#source.relayOf === undefined) {
       throw new ClusterError("NOT_SUPPORTED", "muster dev has its ports on this machine already");
     }
     const name = `${app}/${program}`;
-    const { relay, port, release, hold } = await this.#source.relayOf(app, name, { to, tunnel });
+    const { relay, port, release, hold } = await this.#source.relayOf(app, name, request);
     using _ = hold;
     if (tunnel === "find") return { port };
     if (this.#open >= TUNNELS_PER_MEMBER) {

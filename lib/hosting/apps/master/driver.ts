@@ -1,6 +1,5 @@
 import {
   ClusterError,
-  type Json,
   messageOf,
   type Metric,
   type Millis,
@@ -202,9 +201,9 @@ export class Driver {
   }
 
   /** Takes a member's report, and answers with its assignments once they change. */
-  async sync(from: NodeId, body: Json, signal: AbortSignal): Promise<SyncReply> {
+  async sync(from: NodeId, report: unknown, signal: AbortSignal): Promise<SyncReply> {
     const lastBoot = this.roster.host(from)?.boot;
-    const { boot, stamp: known, waitMs } = this.roster.hear(from, body);
+    const { boot, stamp: known, waitMs } = this.roster.hear(from, report);
     // The others' directories may lack this member.
     if (boot !== lastBoot) this.#onWrite.emit();
     this.#wake();

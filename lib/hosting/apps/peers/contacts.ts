@@ -62,8 +62,11 @@ export class Contacts {
     this.#entries.set(id, entry);
     entry.askAt = Infinity;
     const trust = this.#trust();
-    const request = { service: CONTACT_SERVICE, body: null, timeoutMs: CONTACT_CALL_MS, signal };
-    const reply = await this.#calls.call(id, request).catch(() => null);
+    const reply: unknown = await CONTACT_SERVICE.call(
+      null,
+      (service, body) =>
+        this.#calls.call(id, { service, body, timeoutMs: CONTACT_CALL_MS, signal }),
+    ).catch(() => null);
     entry.askAt = this.#clock.now() + CONTACT_RETRY_MS;
     if (!isJsonObject(reply) || trust !== this.#trust()) return false;
     const { address, pin } = reply;

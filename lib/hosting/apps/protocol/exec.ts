@@ -1,51 +1,19 @@
-import type { TerminalWindow } from "../../../base/core/mod.ts";
+import { needToDeploy, type TerminalWindow } from "../../../base/core/mod.ts";
 import {
   array,
   boolean,
-  expect,
   integer,
   matching,
   object,
-  type Shape,
+  oneOf,
+  type Operation,
+  reply,
+  shape,
+  singleService,
+  type TypeOf,
 } from "../../../base/core/shapes/mod.ts";
 import { EXEC_CHUNK_BYTES, EXEC_WORDS } from "./limits.ts";
-
-/** The stream through which an operator runs a command. Any member that may vote passes it on. */
-export const EXEC_SERVICE = "muster.exec";
-
-/** The body of a call of {@linkcode EXEC_SERVICE}. */
-export interface ExecRequest {
-  /** The application. */
-  readonly app: string;
-  /** The program and its arguments. */
-  readonly command: readonly string[];
-  /** The program whose environment it gets; by default the application's. */
-  readonly program?: string | undefined;
-  /** Runs it inside a running worker of `program`: by default any, and as the worker's user. */
-  readonly worker?:
-    | { readonly number?: number | undefined; readonly user?: string | undefined }
-    | undefined;
-  /** The name or id of the member to run it on. */
-  readonly member?: string | undefined;
-  /** Gives it a terminal of this size. */
-  readonly window?: TerminalWindow | undefined;
-  /** That terminal's `TERM`. */
-  readonly term?: string | undefined;
-  /** Whether it runs on without its caller, and its output goes to the application's log. */
-  readonly detach?: boolean | undefined;
-  /** Stops the command with this run id instead. `command` is then empty. */
-  readonly stop?: string | undefined;
-  /**
-   * Instead of a command: `find` returns the private port of `program`, and `connect` carries a
-   * connection to it. `hold` sends the address of the member's relay to that port, and keeps the
-   * relay open until the stream ends.
-   */
-  readonly tunnel?: "find" | "connect" | "hold" | undefined;
-  /** With `tunnel`: which of the program's `ports` it leads to. */
-  readonly to?: number | undefined;
-  /** The name that the client gives itself. Nothing verifies it. */
-  readonly user?: string | undefined;
-}
+import type { TunnelResult } from "./tunnel.ts";
 
 /** A chunk from the caller: standard input in base64, or the terminal's new size. */
 export type ExecInput = string | TerminalWindow;
@@ -80,35 +48,59 @@ export interface ExecResult {
   readonly error?: string;
 }
 
-function text(what: string, pattern: RegExp): Shape<string> {
-  return expect(what, (value) => typeof value === "string" && pattern.test(value));
-}
-
-const name = text("one line of at most 256 characters", /^\P{Cc}{1,256}$/u);
+const name = matching("one line of at most 256 characters", /^\P{Cc}{1,256}$/u);
 const window = object({ columns: integer(1, 65_535), rows: integer(1, 65_535) });
-const words = array(text("a string without NUL", /^[^\0]*$/), EXEC_WORDS);
-const request = object({ app: name, command: words }, {
+const program = matching("the name of a program", /[\s\S]/);
+const fields = object({
+  app: name,
+  /** The program and its arguments. */
+  command: array(matching("a string without NUL", /^[^\0]*$/), EXEC_WORDS),
+}, {
+  /** The program whose environment it gets; by default the application's. */
   program: name,
+  /** Runs it inside a running worker of `program`: by default any, and as the worker's user. */
   worker: object({}, { number: integer(1), user: name }),
+  /** The name or id of the member to run it on. */
   member: name,
+  /** Gives it a terminal of this size. */
   window,
+  /** That terminal's `TERM`. */
   term: matching("the name of a terminal type", /^[\w.+-]{1,64}$/),
+  /** Whether it runs on without its caller, and its output goes to the application's log. */
   detach: boolean,
+  /** Stops the command with this run id instead. `command` is then empty. */
   stop: name,
-  tunnel: matching('"find", "connect" or "hold"', /^(find|connect|hold)$/),
+  /**
+   * Instead of a command: `find` returns the private port of `program`, and `connect` carries a
+   * connection to it. `hold` sends the address of the member's relay to that port, and keeps the
+   * relay open until the stream ends.
+   */
+  tunnel: oneOf("find", "connect", "hold"),
+  /** With `tunnel`: which of the program's `ports` it leads to. */
   to: integer(1, 65_535),
+  /** The name that the client gives itself. Nothing verifies it. */
   user: name,
 });
-const program = text("the name of a program", /./s);
 
-/** Validates a request, or throws `BAD_REQUEST`. */
-export function parseExecRequest(body: unknown): ExecRequest {
-  request(body, EXEC_SERVICE);
-  const { command, stop, tunnel, program: target } = body as ExecRequest;
-  if (tunnel !== undefined) program(target, "The program");
-  else if (stop === undefined) program(command[0], "The command");
-  return body as ExecRequest;
-}
+/** A command to run or to stop, or a tunnel to open. */
+export type ExecRequest = TypeOf<typeof fields>;
+
+/** What {@linkcode EXEC_SERVICE} takes and returns. The member that runs the command does too. */
+export const EXEC_OPERATION: Operation<ExecRequest, ExecResult | TunnelResult> = {
+  request: shape({}, (value, field) => {
+    fields(value, field);
+    const request = value as ExecRequest;
+    if (request.tunnel !== undefined) program(request.program, "The program");
+    else if (request.stop === undefined) program(request.command[0], "The command");
+  }),
+  reply: reply(),
+};
+
+/** The stream through which an operator runs a command. Any member that may vote passes it on. */
+export const EXEC_SERVICE = singleService("muster.exec", { from: "anyone", token: "direct" }, {
+  ...EXEC_OPERATION,
+  rights: [{ description: "`deploy`", needs: (request) => [needToDeploy(request)] }],
+});
 
 /** Validates a chunk from the caller, or throws `BAD_REQUEST`. */
 export function parseExecInput(chunk: unknown): ExecInput {

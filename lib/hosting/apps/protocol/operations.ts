@@ -17,12 +17,13 @@ import {
   oneOf,
   operation,
   reply,
-  requestsOf,
   type RightsRule,
   type Shape,
   type Signatures,
+  singleService,
   string,
-  tagged,
+  tableService,
+  unchecked,
 } from "../../../base/core/shapes/mod.ts";
 import type { DrainView } from "./drain_views.ts";
 import type { Leftovers, LinkUsers } from "./leftovers.ts";
@@ -40,12 +41,8 @@ import type { AppList, AppView, DeployPlan, ResumeView, RolloutView } from "./vi
 import type { VolumeList } from "./volume_views.ts";
 import type { ReleaseImage } from "./images.ts";
 
-/** The service through which operators deploy. Any member passes a request on to the master. */
+/** The name of {@linkcode APPLICATIONS}. */
 export const APPS_SERVICE = "muster.apps";
-/** A member's service that tries the proxy ports: it takes `{app}`, and gives `{problems}`. */
-export const PORT_CHECK_SERVICE = "muster.proxy-check";
-/** A member's service that tries the sandboxes of images, and throws if one fails. */
-export const IMAGE_CHECK_SERVICE = "muster.image-check";
 /** The tag of members that accept deploys, by which a rollout knows of those that are down. */
 export const DEPLOYS_TAG: string = `${RESERVED_TAG_PREFIX}deploys`;
 
@@ -380,13 +377,32 @@ export type AppRequest<Op extends AppOp = AppOp> = {
 /** The reply to an operation. */
 export type AppReply<Op extends AppOp = AppOp> = AppOperations[Op][1];
 
-const anyRequest = tagged("op", requestsOf(APP_OPERATIONS));
+/** The service through which operators deploy. Any member passes a request on to the master. */
+export const APPLICATIONS = tableService(
+  APPS_SERVICE,
+  { from: "anyone", token: "direct" },
+  APP_OPERATIONS,
+);
 
-/** Validates a request, or throws `BAD_REQUEST`. */
-export function parseAppRequest(body: unknown): AppRequest {
-  anyRequest(body, APPS_SERVICE);
-  return body as AppRequest;
-}
+/** A member's service that tries the proxy ports of an application's members. */
+export const PORT_CHECK_SERVICE = singleService("muster.proxy-check", { from: "anyone" }, {
+  request: unchecked<{ app: string }>(),
+  reply: reply<{ problems: string[] }>(),
+  rights: [{
+    description: "`operate`, or `deploy`",
+    needs: (request) => [{ action: "operate", or: needToDeploy(request) }],
+  }],
+});
+
+/**
+ * A member's service that tries the sandboxes of images, and throws if one fails. It returns
+ * `false` if the member is not meant to run images.
+ */
+export const IMAGE_CHECK_SERVICE = singleService("muster.image-check", { from: "anyone" }, {
+  request: unchecked(),
+  reply: reply<boolean>(),
+  rights: ["operate"],
+});
 
 /** The rights that a request needs in a secured cluster. */
 export function needsOfAppRequest(request: AppRequest): Need[] {

@@ -274,7 +274,7 @@ Deno.test(
           const request = { app: "shop", command: ["sleep", "600"], detach: true };
           const pids: number[] = [];
           for (let count = ATTACHED_COMMANDS; count < COMMANDS_PER_MEMBER; count++) {
-            const [chunk] = await Array.fromAsync(admin.stream(EXEC_SERVICE, request));
+            const [chunk] = await Array.fromAsync(admin.stream(EXEC_SERVICE.name, request));
             pids.push((chunk as ExecOutput).started!.pid);
           }
           assertMatch(await exec("true", ["--detach"]), /already running/);

@@ -539,7 +539,7 @@ Deno.test("only members that should run an application may have its files", asyn
   assertRun(await world.deploy({ version: "v1" }, {}, "--approve", "node4"), 0);
   const { members } = JSON.parse(await world.succeed("members", "--json"));
   const answers = (members as Member[]).map(({ id: member }) =>
-    parts[0]?.services[ACCESS_SERVICE]?.serve({ member, app: "shop" }, undefined as never)
+    parts[0]?.services[ACCESS_SERVICE.name]?.serve({ member, app: "shop" }, undefined as never)
   );
   assertEquals(await world.machines.until(Promise.all(answers)), [true, false, false, true]);
 });

@@ -89,7 +89,7 @@ async function runScript(
   const body = { app, program, to: port, member, command: [], tunnel: "hold" };
   await using relay = openStream<Address, unknown, typeof limits>(
     limits,
-    (options) => session.client.call({ service: EXEC_SERVICE, body, ...options }),
+    (options) => session.client.call({ service: EXEC_SERVICE.name, body, ...options }),
   );
   const { value: address } = await relay[Symbol.asyncIterator]().next();
   const request: JsonObject = {

@@ -147,7 +147,7 @@ export class Roster {
 
   /** Validates and records a report. */
   hear(from: NodeId, body: unknown): SyncRequest {
-    syncRequest(body, SYNC_SERVICE);
+    syncRequest(body, SYNC_SERVICE.name);
     const { stamp: _stamp, ...request } = body as SyncRequest;
     const last = this.#heard.get(from)?.request;
     if (last?.boot !== request.boot || last.sequence < request.sequence) {
