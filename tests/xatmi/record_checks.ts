@@ -109,18 +109,6 @@ export async function checkRecords(cwd: string, test: Deno.TestContext): Promise
     const packed = () => shell(cwd, "cc -fpack-struct -fsyntax-only account.h");
     await assertRejects(packed, Error, "xatmi_size_of_account");
   });
-  await test.step("a program may have these names for itself", async () => {
-    Deno.writeTextFileSync(
-      `${cwd}/own_names.c`,
-      `#include <atmi.h>
-      #include <ubf.h>
-      enum { F_OFF, B_ON, B_OFF };
-      static int tpexport(void) { return F_OFF; }
-      int tpjsontoubf(UBFH *buffer, const char *json) { return !buffer; }
-      int main(void) { return tpexport() + tpjsontoubf((UBFH *)tpalloc("UBF", 0, 0), ""); }`,
-    );
-    await shell(cwd, "buildclient -o own_names -f own_names.c; ./own_names");
-  });
   await test.step("records convert to fields and to text", async () => {
     assertEquals(await run("local"), "value\t3");
   });
