@@ -1,5 +1,6 @@
 /** Recognizes the servers of `muster postgres`, and asks for their databases and archives. */
 import { type Clock, ClusterError, type Millis, sleep } from "../../base/core/mod.ts";
+import type { Send } from "../../base/core/shapes/mod.ts";
 import { primaryOf } from "../../hosting/apps/copies/mod.ts";
 import {
   type AppView,
@@ -81,14 +82,14 @@ export async function usageOf(
   });
   const member = primaryOf(replication.copies)?.member;
   if (member === undefined) return missing("there is no primary");
-  const call = { service: DATABASE_USAGE_SERVICE, node: member.id, timeoutMs };
+  const send: Send = (service, body) => client.call({ service, body, node: member.id, timeoutMs });
   try {
     // The text of queries needs an admin token, so ask again without it if that is refused.
-    const usage = await client.call({ ...call, body: { app, text: true } }).catch((error) => {
+    const usage = await DATABASE_USAGE_SERVICE.call({ app, text: true }, send).catch((error) => {
       if (ClusterError.from(error).code !== "FORBIDDEN") throw error;
-      return client.call({ ...call, body: { app } });
+      return DATABASE_USAGE_SERVICE.call({ app }, send);
     });
-    return { usage: usage as unknown as ServerUsage, notes: [] };
+    return { usage, notes: [] };
   } catch (error) {
     const { code, message } = ClusterError.from(error);
     if (code === "TIMEOUT") return missing(`${member.name} did not answer in time (--timeout)`);

@@ -1,10 +1,7 @@
 import type { CertificateUsers } from "../certificates/mod.ts";
 import {
-  ADMIN_NEEDS,
   ClusterError,
-  isJsonObject,
   type IsolationOptions,
-  type Json,
   lacksAdmin,
   type Metric,
   needToDeploy,
@@ -21,7 +18,8 @@ import type { Accepting } from "./agent/mod.ts";
 import { APP_TABLE, type AppCommand, type AppTable } from "./app_table.ts";
 import { certificateUsers } from "./certificate_users.ts";
 import { copiedVolume, copyOf, lossObstacle } from "./copies/mod.ts";
-import { STORE_SERVICE } from "./patroni_store/mod.ts";
+import { LEASE_SERVICE, PULL_SERVICE, STANDBY_SERVICE, VOLUMES_SERVICE } from "./data_services.ts";
+import { STORE_SERVICE, type StoreCall, type StoreReply } from "./patroni_store/mod.ts";
 import type { Commands, CommandSource } from "./exec/mod.ts";
 import type { AppDependencies } from "./dependencies.ts";
 import { DEPLOY_CALL_MS, REMOVAL_CHECK_MS, STREAM_READ_PAUSE_MS } from "./limits.ts";
@@ -38,16 +36,12 @@ import {
   EXEC_SERVICE,
   type ExecRequest,
   type ExecResult,
+  FILES_READ_SERVICE,
+  FILES_SERVICE,
   IMAGE_CHECK_SERVICE,
   IMAGES_SERVICE,
   needsOfAppRequest,
-  needsOfDiskRequest,
-  needsOfImageRequest,
-  needsOfUsageRequest,
   notIsolated,
-  parseDiskRequest,
-  parseSoftwareRequest,
-  parseUsageRequest,
   PORT_CHECK_SERVICE,
   type ProjectView,
   type TunnelResult,
@@ -62,13 +56,9 @@ import {
   CONTACT_SERVICE,
   DEPLOYS_TAG,
   ISOLATED_COMMAND_SERVICE,
-  LEASE_SERVICE,
   MASTER_SERVICE,
-  PULL_SERVICE,
   type Relayed,
-  STANDBY_SERVICE,
   SYNC_SERVICE,
-  VOLUMES_SERVICE,
 } from "./sync.ts";
 import type { ProxyPortOptions } from "./peers/mod.ts";
 
@@ -84,7 +74,7 @@ export class Apps implements Part {
       await (await this.#driver.begin()).sync(from as NodeId, report, signal)
     ),
     ...ACCESS_SERVICE.offer(({ member, app }) => this.#mayRead(member as NodeId, app)),
-    [STORE_SERVICE]: { from: "member", serve: (body, call) => this.#serveStore(body, call) },
+    ...STORE_SERVICE.offer((request, call) => this.#serveStore(request, call)),
     ...CONTACT_SERVICE.offer((_, { from }) => this.#accepted().peers.contactFor(from as NodeId)),
     ...PORT_CHECK_SERVICE.offer(async (_, { signal }) => ({
       problems: await this.#accepted().peers.check(signal),
@@ -94,27 +84,11 @@ export class Apps implements Part {
       const page = await (this.#accepting?.logs ?? this.#logs)?.read(request, signal);
       return page ?? { lines: [], next: 0, end: 0, isKnown: false };
     }),
-    [DATABASE_USAGE_SERVICE]: {
-      from: "anyone",
-      needs: needsOfUsageRequest,
-      token: "direct-or-relayed",
-      serve: async (body) =>
-        await this.#accepted().databases.serve(parseUsageRequest(body)) as unknown as Json,
-    },
-    [DATABASE_SOFTWARE_SERVICE]: {
-      from: "anyone",
-      needs: () => ADMIN_NEEDS,
-      token: "direct-or-relayed",
-      serve: async (body) =>
-        await this.#accepted().databases.software(parseSoftwareRequest(body)) as unknown as Json,
-    },
-    [DISK_SERVICE]: {
-      from: "anyone",
-      needs: needsOfDiskRequest,
-      token: "direct-or-relayed",
-      serve: async (body) =>
-        await this.#accepted().disk.serve(parseDiskRequest(body)) as unknown as Json,
-    },
+    ...DATABASE_USAGE_SERVICE.offer((request) => this.#accepted().databases.serve(request)),
+    ...DATABASE_SOFTWARE_SERVICE.offer(({ settings = [] }) =>
+      this.#accepted().databases.software(settings)
+    ),
+    ...DISK_SERVICE.offer((request) => this.#accepted().disk.serve(request)),
     ...EXEC_SERVICE.offer((request, call) => this.#relayCommand(request, call)),
     ...COMMAND_SERVICE.offer((request, call) =>
       (this.#commands ?? this.#accepted().commands).serve(request, call)
@@ -124,49 +98,22 @@ export class Apps implements Part {
       if (isolates) return commands.serve(request, call);
       throw notIsolated("A token without admin", [this.#node.self.name]);
     }),
-    [VOLUMES_SERVICE]: {
-      from: "voter",
-      serve: (body, call) => this.#accepted().volumes.serve(body, call),
-    },
-    [LEASE_SERVICE]: {
-      from: "member",
-      serve: async (body, { from }) =>
-        await (await this.#driver.begin()).standbys.renew(from as NodeId, body),
-    },
-    [STANDBY_SERVICE]: {
-      from: "voter",
-      serve: (body, call) => this.#accepted().standbys.serve(body, call),
-    },
-    [IMAGES_SERVICE]: {
-      from: "anyone",
-      needs: needsOfImageRequest,
-      token: "direct",
-      serve: async (body, call) => {
-        const { relayImageRequest } = await import("./images/mod.ts");
-        const ask = (request: Json) =>
-          this.#readForStream(APPLICATIONS.parse(request), call) as Promise<Json>;
-        return await relayImageRequest(this.#below.rpc.client, ask, body, call);
-      },
-    },
-    [PULL_SERVICE]: {
-      from: "voter",
-      serve: (body, call) => this.#accepted().pulls.serve(body, call),
-    },
-    "muster.files": {
-      from: "anyone",
-      needs: (body) => [needToDeploy(body)],
-      token: "direct-or-relayed",
-      serve: (body, call) => {
-        // A supervised program calls as its node does, and would pass for a member.
-        if (!isJsonObject(body) || body["op"] !== "read") return this.#serveFiles(body, call);
-        throw new ClusterError("FORBIDDEN", "Files can be read only by members");
-      },
-    },
-    // Unlike `muster.files`, no program can call it.
-    "muster.files-read": {
-      from: "member",
-      serve: (body, call) => this.#serveFiles({ ...body as object, op: "read" }, call),
-    },
+    ...VOLUMES_SERVICE.offer((request, call) => this.#accepted().volumes.serve(request, call)),
+    ...LEASE_SERVICE.offer(async (report, { from }) =>
+      await (await this.#driver.begin()).standbys.renew(from as NodeId, report)
+    ),
+    ...STANDBY_SERVICE.offer((request, call) => this.#accepted().standbys.serve(request, call)),
+    ...IMAGES_SERVICE.offer(async (request, call) => {
+      const { relayImageRequest } = await import("./images/mod.ts");
+      const ask = (plan: AppRequest<"plan">) => this.#readForStream(plan, call);
+      return await relayImageRequest(this.#below.rpc.client, ask, request, call);
+    }),
+    ...PULL_SERVICE.offer((order, call) => this.#accepted().pulls.serve(order, call)),
+    ...FILES_SERVICE.offer((request, call) => {
+      if (request.op !== "read") return this.#accepted().files.serve(request, call);
+      throw new ClusterError("FORBIDDEN", "Files can be read only by members");
+    }),
+    ...FILES_READ_SERVICE.offer((request, call) => this.#accepted().files.serveRead(request, call)),
   };
   /** Tells the secrets part which members need which secret. */
   readonly secretUsers: SecretUsers;
@@ -444,15 +391,11 @@ export class Apps implements Part {
     );
   }
 
-  async #serveStore(body: Json, { from, signal }: ServedCall): Promise<Json> {
+  async #serveStore(request: StoreCall, { from, signal }: ServedCall): Promise<StoreReply> {
     const { stores, roster } = await this.#driver.begin();
     if (stores === undefined) throw new ClusterError("NOT_SUPPORTED", "This cluster has no stores");
     const id = from as NodeId;
-    return await stores.serve({ id, isTrusted: roster.isTrusted(id) }, body, signal) as Json;
-  }
-
-  #serveFiles(body: Json, call: ServedCall): Promise<Json> {
-    return this.#accepted().files.serve(body, call);
+    return await stores.serve({ id, isTrusted: roster.isTrusted(id) }, request, signal);
   }
 
   /**

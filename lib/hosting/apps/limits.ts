@@ -119,3 +119,17 @@ export const NAME_PORT_RANGE = 3_536;
 export const NAME_PORT_ATTEMPTS = 3;
 /** Host names, and ports, that an undeploy remembers: as many as a cluster has certificates. */
 export const FORMER_ADDRESSES = 100;
+
+// The bounds of requests to members, which every node checks: see `data_services.ts`.
+
+/** Copies that a member lists: those of 64 applications with 16 volumes each. */
+export const LISTED_COPIES = 1_024;
+/** Milliseconds for a member's or a mount's answer about volumes: two fit in 10 s. */
+export const VOLUME_CALL_MS = 4_000;
+/** Characters of a round's error that are reported: a path, a reason and a remedy. */
+export const ROUND_ERROR_CHARACTERS = 600;
+/**
+ * Milliseconds after which an idle watch checks that the master still has a quorum. Patroni trusts
+ * its cache while the watch is open, so a watch that is cut off must fail soon.
+ */
+export const APP_STORE_POLL_MS = 2_000;

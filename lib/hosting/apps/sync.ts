@@ -71,15 +71,6 @@ export const ISOLATED_COMMAND_SERVICE = singleService(
   EXEC_OPERATION,
 );
 
-/** A member's service for the master's requests about volumes: it takes a `VolumeRequest`. */
-export const VOLUMES_SERVICE = "muster.apps-volumes";
-/** The master's service for holders of volumes with a standby: it takes a `HolderReport`. */
-export const LEASE_SERVICE = "muster.apps-lease";
-/** A member's service as a standby: it takes a `StandbyRequest`. */
-export const STANDBY_SERVICE = "muster.apps-standby";
-/** A member's service for a pull that a voter has authorized: it takes a `PullOrder`. */
-export const PULL_SERVICE = "muster.apps-pull";
-
 /** A member's service that tells another how its proxy is reached. */
 export const CONTACT_SERVICE = singleService("muster.apps-proxy", { from: "member" }, {
   request: unchecked<null>(),

@@ -8,7 +8,7 @@ import {
 import {
   ChangedFile,
   type Entry,
-  FILES_SERVICE,
+  type FilesRequest,
   indexNotes,
   type Packed,
   staticDirectories,
@@ -17,10 +17,17 @@ import {
 import {
   type Changes,
   type DeployPlan,
+  FILES_SERVICE,
   haveSameDigests,
   MESSAGE_CHARACTERS,
 } from "../../../hosting/apps/protocol/mod.ts";
-import { ClusterError, type Json, type JsonObject, messageOf } from "../../../base/core/mod.ts";
+import {
+  ClusterError,
+  type Json,
+  type JsonObject,
+  messageOf,
+  type Sendable,
+} from "../../../base/core/mod.ts";
 import { openStream, type Stream } from "../../../base/streams/mod.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { CommandContext } from "../../context.ts";
@@ -263,8 +270,8 @@ export function holdersOf({ client }: AppSession, { members }: DeployPlan): Memb
     .sort((one, other) => rank(one) - rank(other));
 }
 
-function openFiles({ client, signal }: AppSession, { id: node }: Member, body: object): Stream {
-  const request = { service: FILES_SERVICE, body: body as Json, node };
+function openFiles({ client, signal }: AppSession, { id: node }: Member, body: Sendable): Stream {
+  const request = { service: FILES_SERVICE.name, body, node };
   return openStream({ signal }, (options) => client.call({ ...request, ...options }));
 }
 
@@ -291,7 +298,7 @@ async function upload(
     };
     try {
       const siblings = plan.image?.siblings;
-      const body = {
+      const body: FilesRequest = {
         op: "upload",
         app: plan.app,
         files: packed.files,
@@ -347,7 +354,7 @@ async function describe(
 /** The live release's manifest; `undefined` if no member supplies it, as after a restore. */
 async function liveEntries(session: AppSession, plan: DeployPlan): Promise<Entry[] | undefined> {
   if (plan.live === null) return [];
-  const body = { op: "list", app: plan.app, files: plan.live.files };
+  const body: FilesRequest = { op: "list", app: plan.app, files: plan.live.files };
   for (const member of holdersOf(session, plan)) {
     try {
       return (await Array.fromAsync(openFiles(session, member, body))).flat() as unknown as Entry[];

@@ -16,7 +16,7 @@ import {
   usesImageCheck,
   withoutCheck,
 } from "../../../hosting/apps/protocol/mod.ts";
-import { ClusterError, type Json, messageOf } from "../../../base/core/mod.ts";
+import { ClusterError, messageOf, type Sendable } from "../../../base/core/mod.ts";
 import { openStream } from "../../../base/streams/mod.ts";
 import type { CommandContext } from "../../context.ts";
 import { formatBytes } from "../../terminal/mod.ts";
@@ -228,9 +228,9 @@ async function ask(
     refresh,
     ...login && { login },
     ...program !== undefined && { program },
-    ...sameAs.length > 0 && { sameAs },
+    ...sameAs.length > 0 && { sameAs: [...sameAs] },
   };
-  const call = { service: IMAGES_SERVICE, body: body as unknown as Json };
+  const call = { service: IMAGES_SERVICE.name, body: body as Sendable };
   using progress = new ByteProgress(session, context, "pull", `Pulling on ${member.name}`);
   await using stream = openStream(
     { signal: session.signal },

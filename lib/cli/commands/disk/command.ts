@@ -70,11 +70,10 @@ function clusterFlagsOf(args: ParsedArguments): string[] {
 }
 
 function withRemedies(
-  { reply, ...member }: DiskAnswers["done"][number],
+  { reply: report, ...member }: DiskAnswers<DiskReport>["done"][number],
   volumes: readonly VolumeView[],
   clusterFlags: readonly string[],
 ): MemberDisks {
-  const report = reply as unknown as DiskReport;
   const disks = report.disks.map(({ rows, ...disk }) => ({
     ...disk,
     rows: rows.map((row) => ({

@@ -1,20 +1,22 @@
-import { DEPLOYS_TAG, DISK_SERVICE, type DiskRequest } from "../../../hosting/apps/protocol/mod.ts";
+import {
+  DEPLOYS_TAG,
+  DISK_SERVICE,
+  type DiskReport,
+  type DiskRequest,
+} from "../../../hosting/apps/protocol/mod.ts";
 import type { FailoverClient } from "../../../messaging/client/mod.ts";
 import { askEach } from "../../../messaging/client/surveys/mod.ts";
-import {
-  ClusterError,
-  findOnlyMember,
-  isLive,
-  type Json,
-  type Millis,
-} from "../../../base/core/mod.ts";
+import { ClusterError, findOnlyMember, isLive, type Millis } from "../../../base/core/mod.ts";
+import type { Send } from "../../../base/core/shapes/mod.ts";
 import { type MemberView, readMembersView } from "../../../base/wire/mod.ts";
 import { DISK_REQUEST_MS } from "./limits.ts";
 
+type DiskReply<Op> = Op extends "usage" ? DiskReport : boolean;
+
 /** What the members have answered, in the order of their names. */
-export interface DiskAnswers {
+export interface DiskAnswers<Reply> {
   /** The members that have served the request. */
-  readonly done: readonly { readonly id: string; readonly name: string; readonly reply: Json }[];
+  readonly done: readonly { readonly id: string; readonly name: string; readonly reply: Reply }[];
   /** The others, including those that are down. */
   readonly failed: readonly {
     readonly id: string;
@@ -28,23 +30,24 @@ export interface DiskAnswers {
  *
  * @throws {ClusterError} `FORBIDDEN` if the token lacks the right.
  */
-export async function askDisks(
+export async function askDisks<Op extends DiskRequest["op"]>(
   client: Pick<FailoverClient, "call" | "request">,
-  body: DiskRequest,
+  request: DiskRequest & { op: Op },
   node?: string,
   timeoutMs: Millis = DISK_REQUEST_MS,
-): Promise<DiskAnswers> {
+): Promise<DiskAnswers<DiskReply<Op>>> {
   const { members } = readMembersView(await client.request({ type: "members" }, { timeoutMs }));
   const chosen = node === undefined ? members.filter(runsApps) : [findOnlyMember(members, node)];
   const { answers, silent } = await askEach({ timeoutMs }, chosen, async ({ id, state }) => {
     if (!isLive(state)) throw new ClusterError("UNREACHABLE", "it is down");
-    return await client.call({ service: DISK_SERVICE, node: id, body, timeoutMs })
+    const send: Send = (service, body) => client.call({ service, node: id, body, timeoutMs });
+    return await DISK_SERVICE.call<Op>(request, send)
       .catch((error) => Promise.reject(explained(ClusterError.from(error))));
   });
   const refusal = silent.find(({ error }) => error.code === "FORBIDDEN");
   if (refusal !== undefined && answers.length === 0) throw refusal.error;
   return {
-    done: answers.map(({ member, answer }) => ({ ...member, reply: answer })),
+    done: answers.map(({ member, answer }) => ({ ...member, reply: answer as DiskReply<Op> })),
     failed: silent.map(({ member, error }) => ({ ...member, error: error.message }))
       .sort((a, b) => a.name.localeCompare(b.name)),
   };

@@ -1,4 +1,4 @@
-import { parseDiskRequest } from "../../../hosting/apps/protocol/mod.ts";
+import { DISK_SERVICE } from "../../../hosting/apps/protocol/mod.ts";
 import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG, timeoutOf } from "../../arguments/flag_values.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { Command } from "../../command.ts";
@@ -76,7 +76,7 @@ function releasesText(numbers: readonly number[]): string {
 async function pruneFiles(args: ParsedArguments, context: CommandContext): Promise<number> {
   const app = args.positionals[0] as string;
   const isHome = args.isOn("caches");
-  const request = parseDiskRequest({ op: isHome ? "delete-home" : "delete-logs", app });
+  const request = DISK_SERVICE.parse({ op: isHome ? "delete-home" : "delete-logs", app });
   const what = isHome ? "home directory" : "stored logs";
   await using session = await AppSession.open(args, context);
   const { done, failed } = await askDisks(

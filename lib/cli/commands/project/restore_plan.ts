@@ -1,7 +1,7 @@
 /** Finds out what `muster volume restore --project` would do, and refuses what cannot finish. */
 import { ClusterError } from "../../../base/core/mod.ts";
 import { primaryOf } from "../../../hosting/apps/copies/mod.ts";
-import type { AppView, DiskReport } from "../../../hosting/apps/protocol/mod.ts";
+import type { AppView } from "../../../hosting/apps/protocol/mod.ts";
 import type { RunChoice, RunView, TaskResults } from "../../../hosting/backups/protocol/mod.ts";
 import { confirm } from "../../arguments/confirm.ts";
 import { formatBytes } from "../../terminal/mod.ts";
@@ -155,7 +155,7 @@ async function checkRoom(
         `Cannot check the disk of ${failure?.name}: ${failure?.error}`,
       );
     }
-    const { disks } = answer.reply as unknown as DiskReport;
+    const { disks } = answer.reply;
     const disk = disks.find(({ mount }) => mount.endsWith("/volumes")) ?? disks[0];
     const needed = parts.reduce((sum, { bytes }) => sum + bytes, 0);
     if (disk === undefined || needed <= disk.freeBytes) continue;

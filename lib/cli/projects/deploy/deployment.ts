@@ -38,7 +38,7 @@ export function requestFor(
   { args }: Deployment,
   application: Application,
 ): PlannedRelease["request"] {
-  return { application: application as unknown as JsonObject, approve: args.texts("approve") };
+  return { application: { ...application }, approve: args.texts("approve") };
 }
 
 /**

@@ -20,13 +20,14 @@ import { LeaderCalls } from "../../../cluster/state/mod.ts";
 import { type Connections, isOfVoter } from "../../../base/transport/mod.ts";
 import { CronRunner } from "../cron/mod.ts";
 import type { EtcdGateway } from "../patroni_store/gateway/mod.ts";
+import { LEASE_SERVICE } from "../data_services.ts";
 import { STORE_SERVICE } from "../patroni_store/mod.ts";
 import { DEFAULT_TCP_HOST } from "../config/mod.ts";
 import { type MemberFiles, openReleaseFiles } from "../files/mod.ts";
 import type { AppDependencies } from "../dependencies.ts";
 import { DEPLOY_CALL_MS } from "../limits.ts";
 import type { CommandWanted, LiveCommand } from "../live_command.ts";
-import { ACCESS_SERVICE, DEPLOYS_TAG, LEASE_SERVICE, SYNC_SERVICE } from "../sync.ts";
+import { ACCESS_SERVICE, DEPLOYS_TAG, SYNC_SERVICE } from "../sync.ts";
 import { MemberStandbys } from "../standby/member/mod.ts";
 import { UsageMeter } from "../database_usage/mod.ts";
 import { MemberDisk } from "../disk_usage/mod.ts";
@@ -159,7 +160,10 @@ export async function acceptDeploys(
     volumes: held,
     members: rpc.client,
     requestLease: (report, timeoutMs, signal) =>
-      relayedMaster(LEASE_SERVICE, report, timeoutMs, signal, true),
+      LEASE_SERVICE.call(
+        report,
+        (service, body) => relayedMaster(service, body, timeoutMs, signal, true),
+      ),
     useOf: (place) => agent.useOf(place),
     isFenced: (app) => agent.isFenced(app),
     log: (app, level, text) => logs.add({ app, release: 0, source: "standby", level, text }),
@@ -308,7 +312,9 @@ function relayedCalls(
 /** Starts the etcd gateway for programs such as Patroni, which forwards to the master. */
 async function startGateway(callMaster: LeaderCalls["call"]): Promise<EtcdGateway> {
   const { EtcdGateway } = await import("../patroni_store/gateway/mod.ts");
-  return await EtcdGateway.start((...call) => callMaster(STORE_SERVICE, ...call));
+  return await EtcdGateway.start((request, ...options) =>
+    STORE_SERVICE.call(request, (service, body) => callMaster(service, body, ...options))
+  );
 }
 
 /** `check` throws if programs cannot be run, and warns if their children cannot be signalled. */

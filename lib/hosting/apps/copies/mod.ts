@@ -15,7 +15,6 @@
  * |--------------------------------------------|-----------------------|
  * | the record's copies, and changing them     | `copy_set.ts`         |
  * | what the members report, and what is wrong | `states.ts`           |
- * | which copy has the latest writes           | `positions.ts`        |
  *
  * The master's `CopyKeeper` adds and drops copies, and `copiesTurn` decides in which order they
  * switch to a new release.
@@ -23,5 +22,4 @@
  * @module
  */
 export * from "./copy_set.ts";
-export * from "./positions.ts";
 export * from "./states.ts";

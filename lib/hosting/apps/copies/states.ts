@@ -98,3 +98,19 @@ export function lossObstacle(copies: readonly CopyView[], node: NodeId): string 
   const cause = unreadyMembers.length === 0 ? "" : ` (not ready: ${unreadyMembers.join(", ")})`;
   return `only one ready copy would remain${cause}, which can stop writes`;
 }
+
+/**
+ * Whether one copy of a volume has later writes than another. Each argument is the content of a
+ * copy's `.muster-position` file, where its program records how far replication has got. The
+ * integers in them are compared from left to right, and a missing one counts as the lowest.
+ */
+export function isAhead(one: string | undefined, other: string | undefined): boolean {
+  const left = integersIn(one);
+  const right = integersIn(other);
+  const differsAt = left.findIndex((each, at) => each !== right[at]);
+  return differsAt >= 0 && (left[differsAt] as bigint) > (right[differsAt] ?? -1n);
+}
+
+function integersIn(position = ""): bigint[] {
+  return (position.match(/\d+/g) ?? []).map(BigInt);
+}

@@ -1,14 +1,29 @@
-import { ClusterError, isJsonObject, type Json, type NodeId } from "../../../base/core/mod.ts";
+import { ClusterError, type NodeId } from "../../../base/core/mod.ts";
 import type { HostNode } from "../../../base/part/mod.ts";
 import type { MemberCalls, ServedCall } from "../../../base/rpc/mod.ts";
 import { ChunkWriter, openStream, type Stream } from "../../../base/streams/mod.ts";
-import { isAppName } from "../config/mod.ts";
 import { TRANSFER_SILENCE_MS, UPLOADS } from "./limits.ts";
 import { isReleaseFiles } from "./manifest.ts";
 import type { MemberStorage } from "./member_storage.ts";
-import { type FetchOptions, FILES_SERVICE, type ReleaseFiles } from "./release_store.ts";
+import type { FetchOptions, ReleaseFiles } from "./release_store.ts";
 import type { MayReuse } from "./shared_layers.ts";
 import { PeerFault, Transfer } from "./transfer.ts";
+
+/** A valid request of `muster.files`, whose table is in `apps/protocol`. */
+export interface FilesRequest {
+  readonly op: "upload" | "list";
+  readonly app: string;
+  readonly files: ReleaseFiles;
+  readonly siblings?: unknown;
+}
+
+/** Likewise of `muster.files-read`. */
+export interface ReadRequest {
+  readonly app: string;
+  readonly holds?: ReleaseFiles;
+}
+
+const READ_SERVICE = "muster.files-read";
 
 /** What the `muster.files` service needs from its node. */
 export interface ServiceDependencies {
@@ -47,7 +62,7 @@ export class FilesService {
       let stream: Stream | undefined;
       let transfer: Transfer | undefined;
       const open = () => {
-        const request = { service: `${FILES_SERVICE}-read`, body: { op: "read", app } };
+        const request = { service: READ_SERVICE, body: { app } satisfies ReadRequest };
         stream ??= openStream({ signal }, (all) => members.call(source, { ...request, ...all }));
         const channel = { send: stream.send, incoming: stream };
         return transfer ??= new Transfer(channel, this.#storage.disk.clock, nameOf(source));
@@ -83,42 +98,38 @@ export class FilesService {
     signal: AbortSignal,
   ): Promise<boolean> {
     const { members, isTrusted } = this.#dependencies;
-    const body = { op: "read", app, holds: { ...files } };
+    const body = { app, holds: { ...files } } satisfies ReadRequest;
     await using stream = openStream(
       { signal, timeoutMs: TRANSFER_SILENCE_MS },
-      (options) => members.call(source, { service: `${FILES_SERVICE}-read`, body, ...options }),
+      (options) => members.call(source, { service: READ_SERVICE, body, ...options }),
     );
     return await stream.result.catch(() => false) === true && isTrusted(source);
   }
 
-  /**
-   * Serves a member that reads files, or a client that uploads or lists them. The caller has
-   * checked that a client may deploy the application.
-   */
-  async serve(body: Json, call: ServedCall): Promise<Json> {
-    const request: Record<string, unknown> = isJsonObject(body) ? body : {};
-    const { op, app, files, holds, siblings } = request;
-    const { pipe } = call;
-    if (pipe === undefined || !isAppName(app)) {
-      throw new ClusterError("BAD_REQUEST", `${FILES_SERVICE} is a stream, and needs an "app"`);
+  /** Serves a member that reads files. */
+  async read({ app, holds }: ReadRequest, call: ServedCall): Promise<boolean | null> {
+    const transfer = this.#transferOver(writerOf(call), call);
+    await this.#checkReader(app, call);
+    if (holds !== undefined) return await this.#storage.holds(app, holds);
+    await this.#storage.use(app, ({ store }) => transfer.supply((wanted) => store.read(wanted)));
+    return null;
+  }
+
+  /** Serves a client that uploads or lists files. The caller has checked its right to deploy. */
+  async serve(request: FilesRequest, call: ServedCall): Promise<null> {
+    const { app, files } = request;
+    const writer = writerOf(call);
+    if (!isReleaseFiles(files)) {
+      throw new ClusterError("BAD_REQUEST", '"files" are too many or too large');
     }
-    const writer = new ChunkWriter(pipe, pipe.output);
-    const channel = { send: (chunk: unknown) => writer.write(chunk), incoming: call.incoming };
-    const transfer = new Transfer(channel, this.#storage.disk.clock, "the sender");
-    if (op === "read") {
-      await this.#checkReader(app, call);
-      if (isReleaseFiles(holds)) return await this.#storage.holds(app, holds);
-      await this.#storage.use(app, ({ store }) => transfer.supply((wanted) => store.read(wanted)));
-    } else if (!isReleaseFiles(files) || (op !== "upload" && op !== "list")) {
-      throw new ClusterError("BAD_REQUEST", 'Expected the "op" upload or list, with "files"');
-    } else if (op === "upload") {
+    if (request.op === "upload") {
       // An upload may skip the image layers that another application (`owner`) has here. The client
       // must be allowed to deploy `owner`, and so to read them anyway. It must also list `owner` in
       // `siblings`, or an admin's deploy of a stranger's image could take any private layer.
       const mayReuse = (owner: string) =>
-        Array.isArray(siblings) && siblings.includes(owner) &&
+        Array.isArray(request.siblings) && request.siblings.includes(owner) &&
         this.#dependencies.mayDeploy(call, owner);
-      await this.#upload(app, files, transfer, mayReuse);
+      await this.#upload(app, files, this.#transferOver(writer, call), mayReuse);
     } else {
       await this.#storage.use(app, async ({ store }) => {
         for (const page of await store.pagesOf(files.id)) {
@@ -127,6 +138,11 @@ export class FilesService {
       });
     }
     return null;
+  }
+
+  #transferOver(writer: ChunkWriter, { incoming }: ServedCall): Transfer {
+    const channel = { send: (chunk: unknown) => writer.write(chunk), incoming };
+    return new Transfer(channel, this.#storage.disk.clock, "the sender");
   }
 
   async #checkReader(app: string, { from, principal }: ServedCall): Promise<void> {
@@ -157,4 +173,9 @@ export class FilesService {
       this.#uploads--;
     }
   }
+}
+
+function writerOf({ pipe }: ServedCall): ChunkWriter {
+  if (pipe === undefined) throw new ClusterError("BAD_REQUEST", "Files are sent as a stream");
+  return new ChunkWriter(pipe, pipe.output);
 }

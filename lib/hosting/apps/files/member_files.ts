@@ -10,7 +10,12 @@ import type { HostNode } from "../../../base/part/mod.ts";
 import type { ServedCall } from "../../../base/rpc/mod.ts";
 import type { Application } from "../config/mod.ts";
 import type { Disk } from "./file_writer.ts";
-import { FilesService, type ServiceDependencies } from "./files_service.ts";
+import {
+  type FilesRequest,
+  FilesService,
+  type ReadRequest,
+  type ServiceDependencies,
+} from "./files_service.ts";
 import { SAVED_STATE_BYTES } from "./limits.ts";
 import { encodeManifest, type Layer, layerName, withLayers } from "./manifest.ts";
 import { MemberStorage } from "./member_storage.ts";
@@ -246,8 +251,13 @@ export class MemberFiles implements ReleaseStore {
   }
 
   /** Serves `muster.files`. The caller has checked that a client may deploy the application. */
-  serve(body: Json, call: ServedCall): Promise<Json> {
-    return this.#service.serve(body, call);
+  serve(request: FilesRequest, call: ServedCall): Promise<null> {
+    return this.#service.serve(request, call);
+  }
+
+  /** Serves `muster.files-read`. */
+  serveRead(request: ReadRequest, call: ServedCall): Promise<boolean | null> {
+    return this.#service.read(request, call);
   }
 
   /** Cancels fetches and timers, and waits for the disk. */

@@ -48,6 +48,7 @@ export {
   type Manifest,
   withLayers,
 } from "./manifest.ts";
+export type { FilesRequest } from "./files_service.ts";
 export * from "./member_files.ts";
 export { replaceFile } from "./object_store.ts";
 export {

@@ -1,9 +1,6 @@
 import type { Json, NodeId } from "../../../base/core/mod.ts";
 import type { Application } from "../config/mod.ts";
 
-/** The system service that transfers files. */
-export const FILES_SERVICE = "muster.files";
-
 /** The files of a release, as its row records them. */
 export interface ReleaseFiles {
   /** The SHA-256 of their manifest, in hex. */

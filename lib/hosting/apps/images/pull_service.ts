@@ -6,7 +6,6 @@ import {
   type Clock,
   ClusterError,
   diskMessageOf,
-  type Json,
   type NodeId,
   type Processes,
   REGISTRY_LOGIN,
@@ -83,9 +82,8 @@ export class PullService {
   }
 
   /** Serves a {@linkcode PullOrder}. Without one, it returns the member's architecture. */
-  async serve(body: Json, { pipe, signal }: ServedCall): Promise<Json> {
-    if (body === null || pipe === undefined) return ARCHITECTURE;
-    const order = body as unknown as PullOrder;
+  async serve(order: PullOrder | null, { pipe, signal }: ServedCall): Promise<PullResult | string> {
+    if (order === null || pipe === undefined) return ARCHITECTURE;
     const { member, clock } = await this.#dependencies.files.disk();
     if (!this.#dependencies.isolates) throw notIsolated("An image", [member]);
     if (this.#running.size >= PULLS) {
@@ -102,7 +100,7 @@ export class PullService {
     try {
       const result = await pulled;
       const image = order.recordsCheck ? result.image : withoutCheck(result.image);
-      return { ...result, image } as unknown as Json;
+      return { ...result, image };
     } catch (cause) {
       const { code = "STORE_FAILED", details } = cause instanceof ClusterError ? cause : {};
       const what = `${member} cannot pull ${parseReference(order.reference).full}`;

@@ -3,13 +3,7 @@
  * decides whether to keep the live release's image even if its tag has moved, and passes the work
  * to a member.
  */
-import {
-  ClusterError,
-  type Json,
-  lacksAdmin,
-  needToDeploy,
-  type NodeId,
-} from "../../../base/core/mod.ts";
+import { ClusterError, lacksAdmin, needToDeploy } from "../../../base/core/mod.ts";
 import type { MemberCalls, ServedCall } from "../../../base/rpc/mod.ts";
 import { STREAM_TIMEOUT_MS } from "../../../base/streams/mod.ts";
 import {
@@ -19,13 +13,15 @@ import {
   parseReference,
   readApplication,
 } from "../config/mod.ts";
+import { PULL_SERVICE } from "../data_services.ts";
 import {
+  type AppRequest,
   type DeployPlan,
+  type ImageRequest,
   IMAGES_SERVICE,
-  parseImageRequest,
+  type PullResult,
   usesImageCheck,
 } from "../protocol/mod.ts";
-import { PULL_SERVICE } from "../sync.ts";
 import type { PullOrder } from "./pull_service.ts";
 
 /**
@@ -37,31 +33,29 @@ import type { PullOrder } from "./pull_service.ts";
  */
 export async function relayImageRequest(
   members: MemberCalls,
-  askMaster: (request: Json) => Promise<Json>,
-  body: Json,
+  askMaster: (request: AppRequest<"plan">) => Promise<DeployPlan>,
+  request: ImageRequest,
   { pipe, rights, signal }: ServedCall,
-): Promise<Json> {
-  const { op, member, plan: planRequest, refresh = false, ...request } = parseImageRequest(body);
+): Promise<PullResult | string> {
+  const { op, member, plan: planRequest, refresh = false } = request;
   const { login, program, sameAs = [] } = request;
-  if (pipe === undefined) throw new ClusterError("BAD_REQUEST", `${IMAGES_SERVICE} is a stream`);
-  const plan = await askMaster(
-    { ...planRequest, op: "plan" } as unknown as Json,
-  ) as unknown as DeployPlan;
+  if (pipe === undefined) {
+    throw new ClusterError("BAD_REQUEST", `${IMAGES_SERVICE.name} is a stream`);
+  }
+  const plan = await askMaster({ ...planRequest, op: "plan" });
   // The members that can pull, or supply stored layers: those that are up and allowed to vote.
   const holders = plan.members
     .filter(({ isTrusted, isAway }) => isTrusted && !isAway)
     .map(({ id }) => id);
-  if (!holders.includes(member as NodeId)) {
+  if (!holders.includes(member)) {
     throw new ClusterError("UNAVAILABLE", "That member is away, or may not vote");
   }
   const send = (order: PullOrder | null) =>
-    members.call(member as NodeId, {
-      service: PULL_SERVICE,
-      body: order as unknown as Json,
-      pipe,
-      signal,
-      timeoutMs: STREAM_TIMEOUT_MS,
-    });
+    PULL_SERVICE.call(
+      order,
+      (service, body) =>
+        members.call(member, { service, body, pipe, signal, timeoutMs: STREAM_TIMEOUT_MS }),
+    );
   if (op === "architecture") return await send(null);
   const application = readApplication(asWritten(planRequest.application));
   const source = imageFor(application, program)?.source;

@@ -14,11 +14,6 @@ export const APP_LEASE_MAX_SECONDS = 3_600;
 export const APP_STORE_COMPARISONS = 16;
 /** Milliseconds until a request fails as `Unavailable`: long enough to elect a new master. */
 export const APP_STORE_CALL_MS = 5_000;
-/**
- * Milliseconds after which an idle watch checks that the master still has a quorum. Patroni trusts
- * its cache while the watch is open, so a watch that is cut off must fail soon.
- */
-export const APP_STORE_POLL_MS = 2_000;
 /** Writes of one application that may wait on the master: each takes a commit. */
 export const APP_STORE_QUEUED_WRITES = 64;
 /** Bytes in a request's body: half of the store. */

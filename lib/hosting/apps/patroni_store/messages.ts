@@ -3,9 +3,17 @@
  * which has the store and answers them.
  */
 import type { Json, JsonObject } from "../../../base/core/mod.ts";
-
-/** The master's service for gateways: it takes a {@linkcode StoreCall}. */
-export const STORE_SERVICE = "muster.apps-etcd";
+import {
+  integer,
+  object,
+  oneOf,
+  reply,
+  type RequestOf,
+  singleService,
+  string,
+  unchecked,
+} from "../../../base/core/shapes/mod.ts";
+import { APP_STORE_POLL_MS } from "../limits.ts";
 
 /** The paths under `/v3/` that the master serves. */
 export const STORE_METHODS = [
@@ -18,17 +26,24 @@ export const STORE_METHODS = [
   "watch",
 ] as const;
 
+/** The master's service for gateways. */
+export const STORE_SERVICE = singleService("muster.apps-etcd", { from: "member" }, {
+  request: object({
+    /** The application that the gateway has authenticated. */
+    app: string,
+    /** The path of its program's request. */
+    method: oneOf(...STORE_METHODS),
+    /** The body, which the store validates. */
+    request: unchecked<Json>(),
+  }, {
+    /** How long a watch may wait for a change. */
+    waitMs: integer(0, APP_STORE_POLL_MS),
+  }),
+  reply: reply<StoreReply>(),
+});
+
 /** A program's request, as its member passes it on. */
-export type StoreCall = {
-  /** The application that the gateway has authenticated. */
-  readonly app: string;
-  /** The request's path. */
-  readonly method: typeof STORE_METHODS[number];
-  /** Its body, which the master validates. */
-  readonly request: Json;
-  /** How long a watch may wait for a change. */
-  readonly waitMs?: number;
-};
+export type StoreCall = RequestOf<typeof STORE_SERVICE>;
 
 /** The master's answer: etcd's response, or the status with which etcd would refuse. */
 export type StoreReply =

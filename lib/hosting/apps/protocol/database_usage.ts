@@ -1,13 +1,39 @@
 /** The service that reports what is on a server of `muster postgres`, and how it is used. */
-import { ADMIN_NEEDS, type Need } from "../../../base/core/mod.ts";
-import { array, boolean, matching, object } from "../../../base/core/shapes/mod.ts";
+import { ADMIN_NEEDS, SEE_NEEDS } from "../../../base/core/mod.ts";
+import {
+  array,
+  boolean,
+  matching,
+  object,
+  reply,
+  type RequestOf,
+  singleService,
+} from "../../../base/core/shapes/mod.ts";
 import { EXEC_WORDS } from "./limits.ts";
 
-/** The member with the primary serves this. It takes a {@linkcode UsageRequest}. */
-export const DATABASE_USAGE_SERVICE = "muster.database-usage";
+const callers = { from: "anyone", token: "direct-or-relayed" } as const;
 
-/** Returns a {@linkcode HostSoftware} to admins, on each member that accepts deploys. */
-export const DATABASE_SOFTWARE_SERVICE = "muster.database-software";
+/** The member with the primary of the server `app` serves this. */
+export const DATABASE_USAGE_SERVICE = singleService("muster.database-usage", callers, {
+  request: object({ app: matching("the name of an application", /^[\w-]{1,63}$/) }, {
+    text: boolean,
+  }),
+  reply: reply<ServerUsage>(),
+  rights: [{
+    description: "`see`; `admin` for the `text` of queries, which can hold users' data",
+    needs: ({ text }: { text?: boolean }) => text ? ADMIN_NEEDS : SEE_NEEDS,
+  }],
+});
+
+/** A request to {@linkcode DATABASE_USAGE_SERVICE}. */
+export type UsageRequest = RequestOf<typeof DATABASE_USAGE_SERVICE>;
+
+/** Each member that accepts deploys serves this, and tries the `settings`. */
+export const DATABASE_SOFTWARE_SERVICE = singleService("muster.database-software", callers, {
+  request: object({}, { settings: array(matching("NAME=VALUE", /^[a-z]\w*=[^\0]*$/), EXEC_WORDS) }),
+  reply: reply<HostSoftware>(),
+  rights: ["admin"],
+});
 
 /** What a host has installed for `muster postgres`. */
 export interface HostSoftware {
@@ -17,14 +43,6 @@ export interface HostSoftware {
   readonly patroni: string | null;
   /** For each major version, the names of the request's settings that it does not accept. */
   readonly rejected: Readonly<Record<string, readonly string[]>>;
-}
-
-/** The body of a call of {@linkcode DATABASE_USAGE_SERVICE}. */
-export interface UsageRequest {
-  /** The application that is the server. */
-  readonly app: string;
-  /** Asks for the text of the queries, which needs `admin`. */
-  readonly text?: boolean;
 }
 
 /** The reply of {@linkcode DATABASE_USAGE_SERVICE}. Its names and queries are untrusted. */
@@ -71,26 +89,4 @@ export interface QueryUsage {
   readonly maxMs: number;
   /** The start of the statement, if the request had `text`. */
   readonly text?: string;
-}
-
-const app = matching("the name of an application", /^[\w-]{1,63}$/);
-const request = object({ app }, { text: boolean });
-const setting = matching("NAME=VALUE", /^[a-z]\w*=[^\0]*$/);
-const softwareRequest = object({}, { settings: array(setting, EXEC_WORDS) });
-
-/** Validates a call of {@linkcode DATABASE_SOFTWARE_SERVICE}, and returns the settings to try. */
-export function parseSoftwareRequest(body: unknown): readonly string[] {
-  softwareRequest(body, DATABASE_SOFTWARE_SERVICE);
-  return (body as { settings?: string[] }).settings ?? [];
-}
-
-/** Validates a request, or throws `BAD_REQUEST`. */
-export function parseUsageRequest(body: unknown): UsageRequest {
-  request(body, DATABASE_USAGE_SERVICE);
-  return body as UsageRequest;
-}
-
-/** The rights that a request needs. A query's comments and constants can hold users' data. */
-export function needsOfUsageRequest(body: unknown): readonly Need[] {
-  return parseUsageRequest(body).text ? ADMIN_NEEDS : [{ action: "see" }];
 }

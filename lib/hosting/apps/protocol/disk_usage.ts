@@ -1,17 +1,31 @@
 /** The service through which a member says what uses its disk, and deletes logs and caches. */
-import { ADMIN_NEEDS, type Need, SEE_NEEDS } from "../../../base/core/mod.ts";
-import { matching, object, tagged } from "../../../base/core/shapes/mod.ts";
+import {
+  matching,
+  object,
+  reply,
+  type RequestOf,
+  tableService,
+} from "../../../base/core/shapes/mod.ts";
+
+/** A deploy token must not erase the log of what it did. */
+const deletion = {
+  request: object({ app: matching("the name of an application", /^[a-z0-9][a-z0-9_-]{0,62}$/) }),
+  reply: reply<boolean>("Whether there was anything to delete"),
+  rights: ["admin"],
+} as const;
 
 /** Each member with `--deploys` serves it for itself, also without a quorum. */
-export const DISK_SERVICE = "muster.disk";
+export const DISK_SERVICE = tableService("muster.disk", {
+  from: "anyone",
+  token: "direct-or-relayed",
+}, {
+  "usage": { request: object({}), reply: reply<DiskReport>(), rights: ["see"] },
+  "delete-logs": deletion,
+  "delete-home": deletion,
+});
 
-/**
- * The body of a call of {@linkcode DISK_SERVICE}. The reply to `usage` is a {@linkcode DiskReport},
- * and to a deletion, whether there was anything to delete.
- */
-export type DiskRequest =
-  | { readonly op: "usage" }
-  | { readonly op: "delete-logs" | "delete-home"; readonly app: string };
+/** A request to {@linkcode DISK_SERVICE}. */
+export type DiskRequest = RequestOf<typeof DISK_SERVICE>;
 
 /** What disk space is used for. `docs/reference/disk-space.md` describes each kind. */
 export type DiskUseKind =
@@ -102,22 +116,4 @@ const TITLES: Readonly<Record<DiskUseKind, string>> = {
 /** The words for a kind of use. A kind from a later version is shown as it is. */
 export function diskUseTitle(kind: string): string {
   return Object.hasOwn(TITLES, kind) ? TITLES[kind as DiskUseKind] : kind;
-}
-
-const app = matching("the name of an application", /^[a-z0-9][a-z0-9_-]{0,62}$/);
-const request = tagged("op", {
-  "usage": object({}),
-  "delete-logs": object({ app }),
-  "delete-home": object({ app }),
-});
-
-/** Validates a request, or throws `BAD_REQUEST`. */
-export function parseDiskRequest(body: unknown): DiskRequest {
-  request(body, DISK_SERVICE);
-  return body as DiskRequest;
-}
-
-/** The rights that a request needs. A deploy token must not erase the log of what it did. */
-export function needsOfDiskRequest(body: unknown): readonly Need[] {
-  return parseDiskRequest(body).op === "usage" ? SEE_NEEDS : ADMIN_NEEDS;
 }

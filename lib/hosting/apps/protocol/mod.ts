@@ -10,8 +10,8 @@
  * `exec.ts` has the stream that runs a command, `tunnel.ts` its use for a TCP connection, and
  * `isolation.ts` the errors for a lack of `--isolate`.
  * `image_start.ts` says what an image starts, and `image_check.ts` how it is checked.
- * `image_requests.ts` has the stream that
- * pulls an image, and `images.ts` its record. `database_usage.ts` describes a PostgreSQL server,
+ * `release_streams.ts` has the streams that upload files and pull an image, and `images.ts` the
+ * image's record. `database_usage.ts` describes a PostgreSQL server,
  * and `disk_usage.ts` a member's disk. `redis_advice.ts` is shared by plans and warnings.
  * `advice.ts` has the codes and fields of the advice in plans and errors.
  *
@@ -24,7 +24,6 @@ export * from "./disk_usage.ts";
 export type * from "./drain_views.ts";
 export * from "./exec.ts";
 export * from "./image_check.ts";
-export * from "./image_requests.ts";
 export * from "./images.ts";
 export * from "./image_start.ts";
 export * from "./isolation.ts";
@@ -35,6 +34,7 @@ export * from "./operations.ts";
 export type * from "./placement_views.ts";
 export * from "./project_views.ts";
 export * from "./redis_advice.ts";
+export * from "./release_streams.ts";
 export * from "./standby_views.ts";
 export * from "./tunnel.ts";
 export type * from "./variable_views.ts";

@@ -34,8 +34,6 @@ export const ROUND_REST_FACTOR = 5;
 export const HANDOVER_STOP_MS = 600_000;
 /** Milliseconds between checks for a step of a handover, while requests are waiting. */
 export const HANDOVER_POLL_MS = 25;
-/** Characters of a round's error that are reported: a path, a reason and a remedy. */
-export const ROUND_ERROR_CHARACTERS = 600;
 /** Milliseconds that a handover waits for a command on the volumes, while clients are waiting. */
 export const HANDOVER_COMMAND_MS = 5_000;
 /** Rounds set aside before possible data loss, per volume and cause: the first and latest two. */

@@ -2,8 +2,6 @@
 
 /** Volumes on record for an application: those that it declares, and as many that it once did. */
 export const KEPT_VOLUMES = 32;
-/** Copies that a member lists: those of 64 applications with 16 volumes each. */
-export const LISTED_COPIES = 1_024;
 /** Previous copies of a volume on one member, at which no more are made: one screen of a list. */
 export const PREVIOUS_COPIES = 32;
 /** Entries of an adopted directory whose owner is checked: an archive gives all the same. */
@@ -14,8 +12,6 @@ export const MARKER_BYTES = 1_024;
 export const VOLUME_ERROR_CHARACTERS = 400;
 /** Milliseconds that a view waits for a member: `muster status` waits twice as long for it. */
 export const VOLUME_VIEW_MS = 1_000;
-/** Milliseconds for any other answer of a member or a mount: two fit in a client's 10 s. */
-export const VOLUME_CALL_MS = 4_000;
 /** Milliseconds for which a size is shown at least, before it is counted again. */
 export const VOLUME_SIZE_MS = 10_000;
 /** Times the duration of a count that pass until the next, since each reads every inode. */

@@ -5,12 +5,10 @@ import {
   matching,
   nullable,
   object,
-  oneOf,
-  tagged,
+  type RequestOf,
 } from "../../../base/core/shapes/mod.ts";
-import type { Conversion } from "../records.ts";
-import { VOLUMES_SERVICE } from "../sync.ts";
-import { LISTED_COPIES, VOLUME_CALL_MS } from "./limits.ts";
+import { VOLUME_SHAPES, type VOLUMES_SERVICE } from "../data_services.ts";
+import { LISTED_COPIES } from "../limits.ts";
 import { type Marker, markerOf } from "./rules.ts";
 
 /** Names a volume. With `source`, it is in that directory, and not in the data directory. */
@@ -57,83 +55,10 @@ export interface Inventory {
   readonly previous: readonly PreviousCopy[];
 }
 
-/** Asks for the copies in the data directory, and for those of `sources` that exist. */
-export interface ListRequest {
-  /** It returns an `Inventory`. */
-  readonly op: "inventory";
-  /** The mounts to look at. */
-  readonly sources: readonly VolumePlace[];
-  /** How long to wait for them, and for sizes. */
-  readonly waitMs: number;
-  /** Whether to count the sizes now. */
-  readonly counts: boolean;
-}
+/** What the master asks of a member; with `Op`, a request for that operation. */
+export type VolumeRequest<Op = string> = RequestOf<typeof VOLUMES_SERVICE> & { readonly op: Op };
 
-/**
- * What the master asks of a member. `create` makes an empty copy, `adopt` marks an existing
- * directory, and `send` and `receive` are the two streams of a move. In a `Replacement`, `release`
- * waits for the programs to stop, and `replace` answers whether the copy is now in place: with
- * `"image"` instead of `true` if that copy has an image's users.
- * A conversion has the stream `convert` instead of `release`: it also makes the copy, and sends a
- * chunk for each piece. Before that, `plan-conversion` checks that there is room for `bytes`, and
- * is answered with the `UID:GID` that each of the volume's programs gets as its one user.
- * `renew` is `create` for one of several `copies`, and sets an earlier directory aside.
- * `setup` is answered with a `SetupState`, and `has-rounds` with whether a standby's files are
- * left.
- */
-export type VolumeRequest =
-  | ListRequest
-  | VolumePlace & {
-    readonly op: "create" | "renew" | "adopt" | "send" | "receive" | "release";
-    readonly marker: Marker;
-  }
-  | VolumePlace & { readonly op: "replace"; readonly marker: Marker; readonly copy: string }
-  | VolumePlace & ConvertFields
-  | VolumePlace & { readonly op: "plan-conversion"; readonly bytes: number }
-  | VolumePlace & { readonly op: "setup" }
-  | { readonly op: "has-rounds"; readonly app: string }
-  | VolumePlace & { readonly op: "delete-previous"; readonly id: string }
-  | VolumePlace & { readonly op: "delete"; readonly marker?: Marker | undefined };
-
-/** Asks for the converted copy of a `Replacement`. */
-export interface ConvertFields extends Conversion {
-  /** See `VolumeRequest`. */
-  readonly op: "convert";
-  /** As in `release`. */
-  readonly marker: Marker;
-  /** The id of the copy. */
-  readonly copy: string;
-}
-
-const name = matching("a name", /^[a-z0-9][a-z0-9_-]{0,62}$/);
-const path = matching("a path", /^[^\0]{1,4096}$/);
-const id = matching("an id", /^[\w-]{1,64}$/);
-const marker = object({ id, epoch: integer(0, 2 ** 48) }, { hasImageUsers: boolean });
-const owner = matching("UID:GID", /^\d{1,10}:\d{1,10}$/);
-const place = { app: name, name };
-
-const listing = object({
-  sources: array(object({ ...place, source: path }), LISTED_COPIES),
-  waitMs: integer(0, VOLUME_CALL_MS),
-  counts: boolean,
-});
-
-const request = tagged("op", {
-  inventory: listing,
-  create: object({ ...place, marker }),
-  renew: object({ ...place, marker }),
-  adopt: object({ ...place, marker }, { source: path }),
-  send: object({ ...place, marker }),
-  receive: object({ ...place, marker }),
-  release: object({ ...place, marker }),
-  replace: object({ ...place, marker, copy: id }),
-  convert: object({ ...place, marker, copy: id, users: oneOf("image", "one"), owner }),
-  "plan-conversion": object({ ...place, bytes: integer(0) }),
-  setup: object(place),
-  "has-rounds": object({ app: name }),
-  "delete-previous": object({ ...place, id }),
-  delete: object(place, { marker }),
-});
+const { id, marker, owner, path, place } = VOLUME_SHAPES;
 
 const copies = array(
   object({ ...place, directory: path, bytes: nullable(integer(0)), hasCommands: boolean }, {
@@ -149,12 +74,6 @@ const previous = object({ ...place, id, directory: path, bytes: nullable(integer
   hasImageUsers: boolean,
 });
 const inventory = object({ copies, previous: array(previous, LISTED_COPIES) });
-
-/** Validates a request, or throws `BAD_REQUEST`. */
-export function parseVolumeRequest(body: unknown): VolumeRequest {
-  request(body, VOLUMES_SERVICE);
-  return body as VolumeRequest;
-}
 
 /** Validates the reply to `inventory`, which may come from a member that is not trusted. */
 export function parseInventory(reply: unknown): Inventory {

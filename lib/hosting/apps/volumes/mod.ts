@@ -14,7 +14,7 @@
  * | owns                                         | file                      |
  * |----------------------------------------------|---------------------------|
  * | when a directory is the volume               | `rules.ts`                |
- * | the master's requests; the marker's format   | `messages.ts`             |
+ * | the members' replies; the marker's format    | `messages.ts`             |
  * | a member's directories                       | `volume_disk.ts`          |
  * | swapping a restored copy in                  | `replacement.ts`          |
  * | the names of the copies that are set aside   | `previous.ts`             |
@@ -38,9 +38,8 @@ export * from "./first_start.ts";
 export { KEPT_VOLUMES, PREVIOUS_COPIES, VOLUME_VIEW_MS } from "./limits.ts";
 export { MemberVolumes, UnusableVolume } from "./member_volumes.ts";
 export type {
-  ConvertFields,
   Copy,
-  ListRequest,
+  Inventory,
   PreviousCopy,
   PreviousPlace,
   VolumePlace,

@@ -7,14 +7,15 @@ import {
   type NodeId,
   retry,
 } from "../../../base/core/mod.ts";
+import type { Send } from "../../../base/core/shapes/mod.ts";
 import type { MemberCalls } from "../../../base/rpc/mod.ts";
 import { openStream, type Stream } from "../../../base/streams/mod.ts";
 import { newGeneration } from "../copies/mod.ts";
-import { DEPLOY_TICK_MS, MEMBER_SILENT_MS } from "../limits.ts";
+import { DEPLOY_TICK_MS, MEMBER_SILENT_MS, VOLUME_CALL_MS } from "../limits.ts";
 import type { AppRecord, NamedMember, Replacement, VolumeRecord } from "../records.ts";
-import { VOLUMES_SERVICE } from "../sync.ts";
-import { MOVE_IDLE_MS, VOLUME_CALL_MS, VOLUME_ERROR_CHARACTERS } from "./limits.ts";
-import type { VolumePlace } from "./messages.ts";
+import { VOLUMES_SERVICE } from "../data_services.ts";
+import { MOVE_IDLE_MS, VOLUME_ERROR_CHARACTERS } from "./limits.ts";
+import type { VolumePlace, VolumeRequest } from "./messages.ts";
 import { isFromBackup } from "./replacement.ts";
 import { markerOf } from "./rules.ts";
 
@@ -157,31 +158,29 @@ export class Moves {
     signal: AbortSignal,
   ): Promise<void> {
     const { id, epoch, movingTo } = volume;
-    const ask = (member: NamedMember | undefined, body: Json, timeoutMs: Millis) =>
-      this.#calls.call(member?.id as NodeId, { service: VOLUMES_SERVICE, body, timeoutMs, signal });
+    const to = (member: NamedMember | undefined, timeoutMs: Millis): Send => (service, body) =>
+      this.#calls.call(member?.id as NodeId, { service, body, timeoutMs, signal });
     if (!isDecided && conversion !== undefined) {
-      const request = { op: "convert", app, name, copy, marker: { id, epoch }, ...conversion };
-      await using progress = this.#open(movingTo, request, signal);
+      const request = { app, name, copy, marker: { id, epoch }, ...conversion };
+      await using progress = this.#open(movingTo, { op: "convert", ...request }, signal);
       for await (const _ of progress) attempt.progressAt = this.#clock.now();
       return void await progress.result;
     }
     if (!isDecided) {
-      return void await ask(
-        sourceOf(volume),
-        { op: "release", app, name, marker: { id, epoch } },
-        MOVE_IDLE_MS,
-      );
+      const request = { op: "release", app, name, marker: { id, epoch } } as const;
+      return void await VOLUMES_SERVICE.call(request, to(sourceOf(volume), MOVE_IDLE_MS));
     }
     // An operator's own files have no marker, and are for the volume's `users`, as in an adoption.
     const marker = { ...copy === "own" && markerOf(volume), id, epoch: epoch + 1 };
-    const request = { op: "replace", app, name, copy, marker };
+    const request = { op: "replace", app, name, copy, marker } as const;
     // After an error, either copy may be in place.
     const shouldRetry = (error: unknown) => {
       attempt.problem = shortened(messageOf(error));
       return true;
     };
     const options = { pauseMs: DEPLOY_TICK_MS, signals: [signal], shouldRetry };
-    const answer = await retry(this.#clock, () => ask(movingTo, request, VOLUME_CALL_MS), options);
+    const replace = () => VOLUMES_SERVICE.call(request, to(movingTo, VOLUME_CALL_MS));
+    const answer = await retry(this.#clock, replace, options);
     if (!answer) throw new Error(`${movingTo?.name} no longer has the copy`);
     attempt.hasImageUsers = answer === "image";
   }
@@ -192,7 +191,7 @@ export class Moves {
     attempt: Attempt,
     signal: AbortSignal,
   ): Promise<void> {
-    const open = (member: NamedMember | undefined, op: string, epoch: number): Stream =>
+    const open = (member: NamedMember | undefined, op: "send" | "receive", epoch: number): Stream =>
       this.#open(member, { op, app, name, marker: { ...markerOf(volume), epoch } }, signal);
     await using source = open(volume.holder, "send", volume.epoch);
     await using target = open(volume.movingTo, "receive", volume.epoch + 1);
@@ -208,11 +207,12 @@ export class Moves {
     await Promise.race([target.result, relay()]);
   }
 
-  #open(member: NamedMember | undefined, body: Json, signal: AbortSignal): Stream {
+  #open(member: NamedMember | undefined, body: VolumeRequest, signal: AbortSignal): Stream {
+    const service = VOLUMES_SERVICE.name;
     return openStream({ signal, idleMs: 0 }, (all) => {
       // Without a clock, a stream to this member itself would get no credit.
-      all.pipe.watchIdle(this.#clock, VOLUMES_SERVICE);
-      return this.#calls.call(member?.id as NodeId, { service: VOLUMES_SERVICE, body, ...all });
+      all.pipe.watchIdle(this.#clock, service);
+      return this.#calls.call(member?.id as NodeId, { service, body: body as Json, ...all });
     });
   }
 }

@@ -14,14 +14,7 @@ import { ChunkWriter } from "../../../base/streams/mod.ts";
 import { setupStateOf } from "./first_start.ts";
 import { MOVE_POLL_MS, PREVIOUS_COPIES, SIZE_REST_FACTOR, VOLUME_SIZE_MS } from "./limits.ts";
 import type { MemberVolumes } from "./member_volumes.ts";
-import {
-  type ConvertFields,
-  type Inventory,
-  type ListRequest,
-  parseVolumeRequest,
-  type VolumePlace,
-  type VolumeRequest,
-} from "./messages.ts";
+import type { Inventory, VolumePlace, VolumeRequest } from "./messages.ts";
 import { previousOf } from "./previous.ts";
 import { discardConverted, replaceCopy, stageRestored } from "./replacement.ts";
 import type { Marker } from "./rules.ts";
@@ -47,6 +40,8 @@ export interface VolumeUsers {
   /** The distinct `UID:GID` of a volume's writers, if they run in an image with one user. */
   ownersOf(place: VolumePlace, signal: AbortSignal): Promise<string[]>;
 }
+
+type VolumeReply = Inventory | string[] | string | boolean | null;
 
 type Marked = VolumePlace & { readonly marker: Marker };
 
@@ -82,12 +77,11 @@ export class VolumeService {
   }
 
   /** Serves a request of a member that may vote. */
-  async serve(body: Json, call: ServedCall): Promise<Json> {
-    const request = parseVolumeRequest(body);
+  async serve(request: VolumeRequest, call: ServedCall): Promise<VolumeReply> {
     const signal = AbortSignal.any([call.signal, this.#over.signal]);
     try {
       signal.throwIfAborted();
-      return await this.#track(this.#perform(request, call, signal)) as unknown as Json ?? null;
+      return await this.#track(this.#perform(request, call, signal)) ?? null;
     } catch (cause) {
       const what = "name" in request
         ? `${request.op === "plan-conversion" ? "convert" : request.op} the volume ${request.name}`
@@ -116,7 +110,7 @@ export class VolumeService {
     request: VolumeRequest,
     { pipe, incoming }: ServedCall,
     signal: AbortSignal,
-  ): Promise<Inventory | string[] | string | boolean | void> {
+  ): Promise<VolumeReply | void> {
     const { disk, changes } = this.#volumes;
     switch (request.op) {
       case "inventory":
@@ -204,7 +198,10 @@ export class VolumeService {
     return this.#setting(disk.directoryOf(place), await disk.hasImageUsers(place), signal);
   }
 
-  async #list({ sources, waitMs, counts }: ListRequest, signal: AbortSignal): Promise<Inventory> {
+  async #list(
+    { sources, waitMs, counts }: VolumeRequest<"inventory">,
+    signal: AbortSignal,
+  ): Promise<Inventory> {
     const { disk } = this.#volumes;
     const { clock } = this.#node.ports;
     const endAt = clock.now() + waitMs;
@@ -375,7 +372,7 @@ export class VolumeService {
 
   /** Makes the converted copy, which `replace` then swaps in. The current one is only read. */
   async #convert(
-    request: VolumePlace & ConvertFields,
+    request: VolumeRequest<"convert">,
     progress: ChunkWriter,
     signal: AbortSignal,
   ): Promise<void> {

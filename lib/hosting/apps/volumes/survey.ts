@@ -1,11 +1,12 @@
-import type { Json, Millis, NodeId } from "../../../base/core/mod.ts";
+import type { Millis, NodeId } from "../../../base/core/mod.ts";
+import type { Send } from "../../../base/core/shapes/mod.ts";
 import type { MemberCalls } from "../../../base/rpc/mod.ts";
 import type { CopyHost } from "../copies/mod.ts";
 import { type Application, programsOf } from "../config/mod.ts";
 import { type AppRecord, isAdmitted, type NamedMember } from "../records.ts";
-import { VOLUMES_SERVICE } from "../sync.ts";
+import { VOLUMES_SERVICE } from "../data_services.ts";
 import { isEligible } from "../placement/mod.ts";
-import { VOLUME_CALL_MS } from "./limits.ts";
+import { VOLUME_CALL_MS } from "../limits.ts";
 import {
   type Copy,
   parseInventory,
@@ -27,14 +28,16 @@ export interface VolumeHost extends NamedMember, CopyHost {
 }
 
 /** Sends a request to a member. */
-export function askMember(
+export function askMember<Op extends VolumeRequest["op"]>(
   calls: MemberCalls,
   member: NodeId,
-  request: VolumeRequest,
+  request: VolumeRequest<Op>,
   timeoutMs: Millis = VOLUME_CALL_MS,
-): Promise<Json> {
-  const body = JSON.parse(JSON.stringify(request));
-  return calls.call(member, { service: VOLUMES_SERVICE, body, timeoutMs });
+): ReturnType<typeof VOLUMES_SERVICE.call<Op>> {
+  // Parsing drops the fields that are `undefined`, which this member itself would refuse.
+  const send: Send = (service, body) =>
+    calls.call(member, { service, body: JSON.parse(JSON.stringify(body)), timeoutMs });
+  return VOLUMES_SERVICE.call<Op>(request, send);
 }
 
 /** Asks the members that are up for their directories, and for the mounts of these applications. */

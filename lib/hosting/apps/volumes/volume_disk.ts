@@ -10,13 +10,8 @@ import {
 import type { NodeContext } from "../../../base/part/mod.ts";
 import { isAppName } from "../config/mod.ts";
 import type { KeptCause } from "../protocol/mod.ts";
-import {
-  FINGERPRINT_ENTRIES,
-  LISTED_COPIES,
-  MARKER_BYTES,
-  OWNER_SAMPLES,
-  VOLUME_CALL_MS,
-} from "./limits.ts";
+import { FINGERPRINT_ENTRIES, MARKER_BYTES, OWNER_SAMPLES } from "./limits.ts";
+import { LISTED_COPIES, VOLUME_CALL_MS } from "../limits.ts";
 import { markerText, parseMarker, type PreviousPlace, type VolumePlace } from "./messages.ts";
 import { hasOnlyMountPoints } from "./mount_points.ts";
 import { nextPreviousId, previousAmong, previousOf } from "./previous.ts";

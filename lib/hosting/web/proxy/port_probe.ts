@@ -7,7 +7,7 @@ interface BoundHandle {
 }
 
 /** Binds a socket without listening, as `node:cluster` needs. A number is an error. */
-const { _createServerHandle: bindSocket } = net as unknown as {
+const { _createServerHandle: bindSocket } = net as typeof net & {
   _createServerHandle(host: string, port: number, family: number): BoundHandle | number;
 };
 

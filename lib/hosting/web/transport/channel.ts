@@ -58,7 +58,7 @@ export class Channel {
     this.#listener = listener;
     this.#pushToStream = socket.push;
     while (socket.readableLength > 0) this.#input.push(socket.read());
-    const { _readableState: state } = socket as unknown as { _readableState: { ended: boolean } };
+    const { _readableState: state } = socket as Socket & { _readableState: { ended: boolean } };
     if (state.ended) this.#inputStage = "ending";
     socket.push = (bytes: Buffer | null): boolean => this.#receive(bytes);
     this.#schedule();

@@ -40,7 +40,7 @@ interface Internals {
  * arrive before the next tick as if they had been decrypted.
  */
 export function stopReading(socket: Socket): void {
-  const { _handle: tcp } = socket as unknown as { _handle: TcpHandle };
+  const { _handle: tcp } = socket as Socket & { _handle: TcpHandle };
   socket._read = (): void => {};
   tcp.reading = false;
   tcp.readStop();
@@ -48,7 +48,7 @@ export function stopReading(socket: Socket): void {
 
 /** Bounds the memory of a new TLS socket, and makes each of its failures close it. */
 export function repairTls(socket: TLSSocket): TLSSocket {
-  const { _handle: tls, _readableState: state } = socket as unknown as Internals;
+  const { _handle: tls, _readableState: state } = socket as TLSSocket & Internals;
   const { _parent: tcp, readStart, receive } = tls;
   const { destroy, _write: write, _writev: writev } = socket;
   let isStopped = false;
@@ -103,7 +103,7 @@ export function repairTls(socket: TLSSocket): TLSSocket {
 
 /** Closes a socket after a reset or a TCP timeout, which Deno would report as a half-close. */
 export function closeOnReset(socket: TLSSocket): TLSSocket {
-  const { _handle: tls } = socket as unknown as Internals;
+  const { _handle: tls } = socket as TLSSocket & Internals;
   const { _parent: tcp, emitEof } = tls;
   tls.emitEof = (): void => {
     // `getpeername` fails after a reset, but also after both sides have ended normally.
@@ -115,7 +115,7 @@ export function closeOnReset(socket: TLSSocket): TLSSocket {
 
 /** Reports a connection that ends without `close_notify` as reset (RFC 8446, 6.1). */
 export function requireCloseNotify(socket: TLSSocket): TLSSocket {
-  const { _handle: tls, _readableState: state } = socket as unknown as Internals;
+  const { _handle: tls, _readableState: state } = socket as TLSSocket & Internals;
   const { emitEof } = tls;
   tls.emitEof = (): void => {
     // Deno drops an unsent alert if the other direction has ended already.

@@ -59,7 +59,7 @@ Deno.test("a declined restore says that it has started the server", async () => 
     "call",
     (call) =>
       function (this: FailoverClient, request) {
-        const isDisk = request.service === DISK_SERVICE;
+        const isDisk = request.service === DISK_SERVICE.name;
         return isDisk ? Promise.resolve({ disks: [] }) : call.call(this, request);
       },
   );

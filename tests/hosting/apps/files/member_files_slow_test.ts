@@ -10,8 +10,8 @@ import {
 import { hashOf } from "../../../../lib/hosting/apps/files/manifest.ts";
 import { readApplication } from "../../../../lib/hosting/apps/config/mod.ts";
 import {
-  FILES_SERVICE,
   type FilesDependencies,
+  type FilesRequest,
   MemberFiles,
   pack,
   type Packed,
@@ -19,6 +19,7 @@ import {
   Transfer,
   withLayers,
 } from "../../../../lib/hosting/apps/files/mod.ts";
+import { FILES_READ_SERVICE, FILES_SERVICE } from "../../../../lib/hosting/apps/protocol/mod.ts";
 import {
   type Clock,
   ClusterError,
@@ -115,12 +116,16 @@ class Lab implements AsyncDisposable {
     return member;
   }
 
-  serve(to: string, from: string | undefined, body: Json, pipe: Pipe): Promise<Json> {
-    if (this.silent.has(to)) return new Promise(() => {});
-    const call = new ServedCall(FILES_SERVICE, from as NodeId, Infinity, body);
+  async serve(to: string, from: string | undefined, body: Json, pipe: Pipe): Promise<Json> {
+    if (this.silent.has(to)) return await new Promise(() => {});
+    const call = new ServedCall(FILES_SERVICE.name, from as NodeId, Infinity, body);
     call.pipe = pipe;
     pipe.clock = this.clock;
-    return (this.members.get(to) as MemberFiles).serve(body, call);
+    const member = this.members.get(to) as MemberFiles;
+    if (!Object.hasOwn(body as object, "op")) {
+      return await member.serveRead(FILES_READ_SERVICE.parse(body), call);
+    }
+    return await member.serve(FILES_SERVICE.parse(body) as FilesRequest, call);
   }
 
   /** Returns the bytes sent. */
@@ -338,7 +343,7 @@ Deno.test("a member gets only the files of applications that it may read, and a 
   await lab.upload("ada", packed);
   await assertRejects(() => guest.fetch("shop", packed.files, from("ada")), Error, "may not have");
   await assertRejects(() => guest.fetch("blog", packed.files, from("ada")), Error, "is missing");
-  const body = { op: "read", app: "shop" };
+  const body = { app: "shop" };
   const { result } = openStream({}, ({ pipe }) => lab.serve("ada", undefined, body, pipe));
   await assertRejects(() => result, ClusterError, "may not have");
 });

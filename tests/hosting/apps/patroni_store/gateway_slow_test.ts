@@ -5,10 +5,8 @@
 import { assert, assertEquals } from "@std/assert";
 import { TextLineStream } from "@std/streams/text-line-stream";
 import { EtcdGateway } from "../../../../lib/hosting/apps/patroni_store/gateway/mod.ts";
-import {
-  APP_STORE_POLL_MS,
-  GATEWAY_APP_REQUESTS,
-} from "../../../../lib/hosting/apps/patroni_store/limits.ts";
+import { GATEWAY_APP_REQUESTS } from "../../../../lib/hosting/apps/patroni_store/limits.ts";
+import { APP_STORE_POLL_MS } from "../../../../lib/hosting/apps/limits.ts";
 import { SeededRandom } from "../../../../lib/base/core/mod.ts";
 import { EtcdServer, WHY_NO_ETCD } from "../../../support/etcd_server.ts";
 import { eventually } from "../../../support/eventually.ts";

@@ -1,3 +1,4 @@
+import { STORE_SERVICE } from "../../../../lib/hosting/apps/patroni_store/mod.ts";
 import { AppStores } from "../../../../lib/hosting/apps/patroni_store/master/mod.ts";
 import {
   AppStoreTable,
@@ -65,7 +66,8 @@ export class StoreWorld {
     request: Json,
     signal: AbortSignal = new AbortController().signal,
   ): Promise<ReturnType<typeof JSON.parse>> {
-    const reply = await this.stores.serve(this.member, { app: "db", method, request }, signal);
+    const call = STORE_SERVICE.parse({ app: "db", method, request });
+    const reply = await this.stores.serve(this.member, call, signal);
     return JSON.parse(JSON.stringify("response" in reply ? reply.response : reply));
   }
 

@@ -1,5 +1,5 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { VOLUMES_SERVICE } from "../../../../lib/hosting/apps/sync.ts";
+import { VOLUMES_SERVICE } from "../../../../lib/hosting/apps/data_services.ts";
 import type { NodeId } from "../../../../lib/base/core/mod.ts";
 import { RpcClient } from "../../../../lib/base/rpc/rpc_client.ts";
 import { DESK } from "../../../cli/simulated_machines.ts";
@@ -48,7 +48,7 @@ Deno.test("a voter may ask for a member's volumes, but no --join member or progr
       },
   );
   const body = { op: "list", sources: [], waitMs: 1_000, counts: false };
-  const request = { service: VOLUMES_SERVICE, body, timeoutMs: 5_000 };
+  const request = { service: VOLUMES_SERVICE.name, body, timeoutMs: 5_000 };
   const command = ["caller", JSON.stringify({ ...request, node: "node2" })];
   world.machines.files.set("/local.json", JSON.stringify({ programs: { caller: { command } } }));
   await world.until(() => clients.size === 3, () => "A voter makes no calls");

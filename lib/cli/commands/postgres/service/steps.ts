@@ -158,9 +158,12 @@ async function askHosts(
   const refusals: ServiceRefusal[] = [];
   for (const { id, name } of plan.members.filter(({ id }) => eligible.includes(id))) {
     try {
-      const call = { service: DATABASE_SOFTWARE_SERVICE, node: id, timeoutMs: HOST_SOFTWARE_MS };
-      const software = await session.client.call({ ...call, body: { settings } });
-      hosts.set(name, software as unknown as HostSoftware);
+      const software = await DATABASE_SOFTWARE_SERVICE.call(
+        { settings },
+        (service, body) =>
+          session.client.call({ service, body, node: id, timeoutMs: HOST_SOFTWARE_MS }),
+      );
+      hosts.set(name, software);
     } catch (error) {
       refusals.push({
         kind: "host",

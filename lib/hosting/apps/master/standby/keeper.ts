@@ -4,13 +4,7 @@
  * files) to a *standby*. This file grants the leases, and collects both members' reports for the
  * rules.
  */
-import {
-  ClusterError,
-  type Json,
-  type Millis,
-  type NodeId,
-  sleep,
-} from "../../../../base/core/mod.ts";
+import { ClusterError, type Millis, type NodeId, sleep } from "../../../../base/core/mod.ts";
 import { awaitsHosts } from "../../first_host.ts";
 import { DEPLOY_RETRY_MS, DEPLOY_TICK_MS } from "../../limits.ts";
 import { holderCandidates } from "../../placement/mod.ts";
@@ -32,7 +26,6 @@ import {
   type HolderReport,
   isHolderWorking,
   mayHaveLease,
-  parseHolderReport,
   STANDBY_START_MS,
   type StandbyHost,
   type StandbyObserved,
@@ -92,8 +85,7 @@ export class StandbyKeeper {
   }
 
   /** Takes a holder's report, and answers whether its lease is renewed. */
-  async renew(from: NodeId, body: Json): Promise<boolean> {
-    const report = parseHolderReport(body);
+  async renew(from: NodeId, report: HolderReport): Promise<boolean> {
     while (true) {
       // This quorum read sees any takeover that was committed before the request was sent.
       const record = (await this.#driver.read()).get(report.app);

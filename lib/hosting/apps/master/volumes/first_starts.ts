@@ -14,22 +14,10 @@ import {
   copyOn,
   named,
   requiresFinishedSetup,
-  type SetupState,
   unfinishedRefusal,
   unfinishedWarning,
   type VolumeHost,
-  type VolumePlace,
 } from "../../volumes/mod.ts";
-
-/** Asks a member whether the setup of its copy of a volume has begun, and has finished. */
-export async function setupStateOn(
-  calls: MemberCalls,
-  member: Pick<VolumeHost, "id">,
-  { app, name }: VolumePlace,
-): Promise<SetupState> {
-  const state = await askMember(calls, member.id, { op: "setup", app, name });
-  return state === "new" || state === "unfinished" ? state : "done";
-}
 
 /**
  * Checks the volumes that a deploy has and the live release lacks, and returns notes for the
@@ -55,7 +43,7 @@ export async function firstStartNotes(
     const holders = hosts.filter((host) => copyOn(host, place) && host.id === (holder ?? host).id);
     needsSetup ||= holders.length === 0;
     for (const host of holders) {
-      const state = await setupStateOn(calls, host, place);
+      const state = await askMember(calls, host.id, { op: "setup", ...place });
       needsSetup ||= state !== "done";
       if (state !== "unfinished") continue;
       if (requiresFinishedSetup(application) && !perMember) {

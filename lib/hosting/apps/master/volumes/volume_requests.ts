@@ -42,7 +42,7 @@ import {
 } from "../../volumes/mod.ts";
 import { movedCopy, movesWithFiles } from "./copy_requests.ts";
 import type { Driver, MasterDependencies } from "../driver.ts";
-import { firstStartNotes, setupStateOn } from "./first_starts.ts";
+import { firstStartNotes } from "./first_starts.ts";
 import { adoptWithStandby, moveByHandover } from "../standby/mod.ts";
 import { checkIdle, newRecord, strayNote } from "../starts.ts";
 
@@ -280,8 +280,12 @@ export class VolumeRequests {
     return typeof warning === "string" ? { warnings: [warning] } : {};
   }
 
-  async #isUnfinished(member: Pick<VolumeHost, "id">, place: VolumePlace): Promise<boolean> {
-    return await setupStateOn(this.#dependencies.rpc.client, member, place) === "unfinished";
+  async #isUnfinished(
+    member: Pick<VolumeHost, "id">,
+    { app, name }: VolumePlace,
+  ): Promise<boolean> {
+    const request = { op: "setup", app, name } as const;
+    return await askMember(this.#dependencies.rpc.client, member.id, request) === "unfinished";
   }
 
   /** Deletes a volume that no live release declares, or with `node` a copy that is not in use. */
@@ -329,7 +333,8 @@ export class VolumeRequests {
     }
     for (const host of hosts) {
       const marker = copyOn(host, { app, name })?.marker;
-      await askMember(this.#dependencies.rpc.client, host.id, { op: "delete", app, name, marker });
+      const request = { op: "delete", app, name, ...marker && { marker } } as const;
+      await askMember(this.#dependencies.rpc.client, host.id, request);
     }
     for (const host of withPrevious) {
       await this.deletePrevious(host, previousOn(host, { app, name }));

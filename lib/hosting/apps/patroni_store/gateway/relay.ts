@@ -1,6 +1,7 @@
 /** Passes Patroni's etcd requests from a member's gateway to the master, which has the store. */
 import type { JsonObject, Millis } from "../../../../base/core/mod.ts";
-import { APP_STORE_CALL_MS, APP_STORE_POLL_MS } from "../limits.ts";
+import { APP_STORE_CALL_MS } from "../limits.ts";
+import { APP_STORE_POLL_MS } from "../../limits.ts";
 import { type StoreCall, StoreError, type StoreReply } from "../mod.ts";
 
 /** Calls the master's service. A call that `isRepeatable` may be sent to the next master too. */
@@ -9,7 +10,7 @@ export type CallMaster = (
   timeoutMs: Millis,
   signal: AbortSignal,
   isRepeatable: boolean,
-) => Promise<unknown>;
+) => Promise<StoreReply>;
 
 /**
  * The methods that are safe to retry. A write is not: if the first attempt had been applied, the
@@ -26,7 +27,7 @@ export async function relay(
   signal.throwIfAborted();
   const timeoutMs = APP_STORE_CALL_MS + (call.waitMs ?? 0);
   const isRepeatable = REPEATABLE.includes(call.method);
-  const reply = await master(call, timeoutMs, signal, isRepeatable) as StoreReply;
+  const reply = await master(call, timeoutMs, signal, isRepeatable);
   if ("status" in reply) throw new StoreError(reply.status, reply.message);
   return reply.response;
 }

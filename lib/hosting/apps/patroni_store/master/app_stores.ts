@@ -5,27 +5,12 @@
  * A replicated volume has a separate store for each generation. A new generation begins when its
  * copies start again from a single one, as after a restore.
  */
-import {
-  ClusterError,
-  type Json,
-  type NodeId,
-  onAbort,
-  type Ports,
-} from "../../../../base/core/mod.ts";
-import { integer, object, oneOf, shape, string } from "../../../../base/core/shapes/mod.ts";
+import { ClusterError, type NodeId, onAbort, type Ports } from "../../../../base/core/mod.ts";
 import { copiedVolume, copyOf, storeName } from "../../copies/mod.ts";
 import { usesEtcd } from "../../config/mod.ts";
 import { type AppRecord, hasVolumes, isAdmitted, rolloutOf } from "../../records.ts";
-import { APP_STORE_POLL_MS } from "../limits.ts";
-import { appOfStore, STORE_METHODS, type StoreCall, StoreError, type StoreReply } from "../mod.ts";
+import { appOfStore, type StoreCall, StoreError, type StoreReply } from "../mod.ts";
 import { OpenStore, type StoreTable } from "./open_store.ts";
-import { parse } from "./requests.ts";
-
-const CALL = object({
-  app: string,
-  method: oneOf(...STORE_METHODS),
-  request: shape<Json>({}, () => {}),
-}, { waitMs: integer(0, APP_STORE_POLL_MS) });
 
 /** The stores of all applications, while this node is the master. */
 export class AppStores {
@@ -53,10 +38,9 @@ export class AppStores {
   /** Serves a call of a member's gateway. It throws if the store is unavailable. */
   async serve(
     member: { readonly id: NodeId; readonly isTrusted: boolean },
-    body: Json,
+    call: StoreCall,
     signal: AbortSignal,
   ): Promise<StoreReply> {
-    const call: StoreCall = parse(CALL, body);
     const { app } = call;
     // A new master first catches up with the log. An outdated record could name the store of an
     // earlier generation of the volume, such as the one from before a restore.

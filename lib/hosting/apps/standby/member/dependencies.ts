@@ -1,8 +1,9 @@
-import type { Json, Millis, Processes, Signal } from "../../../../base/core/mod.ts";
+import type { Millis, Processes, Signal } from "../../../../base/core/mod.ts";
 import type { NodeContext } from "../../../../base/part/mod.ts";
 import type { MemberCalls } from "../../../../base/rpc/mod.ts";
 import type { Assignment } from "../../rollout/mod.ts";
 import type { MemberVolumes, VolumePlace, VolumeUse } from "../../volumes/mod.ts";
+import type { HolderReport } from "../messages.ts";
 
 /** What a member needs to hold an application's volumes, or to keep their standby copy. */
 export interface StandbyDependencies {
@@ -17,7 +18,7 @@ export interface StandbyDependencies {
   /** Calls other members. */
   readonly members: MemberCalls;
   /** Calls the master's `LEASE_SERVICE`. */
-  requestLease(report: Json, timeoutMs: Millis, signal: AbortSignal): Promise<Json>;
+  requestLease(report: HolderReport, timeoutMs: Millis, signal: AbortSignal): Promise<boolean>;
   /** What may have a volume's files open on this member, such as programs or commands. */
   useOf(place: VolumePlace): VolumeUse;
   /** Whether every release of an application that has or may get processes here has `standby`. */

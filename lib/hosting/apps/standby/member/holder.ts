@@ -5,7 +5,6 @@
  */
 import {
   diskMessageOf,
-  type Json,
   type Millis,
   type ProcessFence,
   Signal,
@@ -132,7 +131,7 @@ export class Holder {
     const { node, assignment, requestLease, over } = this.#context;
     const report = await this.#report();
     const requestedAt = node.ports.clock.now();
-    const isGranted = await requestLease(report as unknown as Json, LEASE_CALL_MS, over) === true;
+    const isGranted = await requestLease(report, LEASE_CALL_MS, over) === true;
     const { standby } = assignment();
     const isGivenUp = standby !== undefined &&
       (standby.barrier === this.#givenUpAt || standby.holder.id !== node.id);

@@ -1,4 +1,4 @@
-import { ClusterError, type Json, Signal, sleep } from "../../../../base/core/mod.ts";
+import { ClusterError, Signal, sleep } from "../../../../base/core/mod.ts";
 import type { ServedCall } from "../../../../base/rpc/mod.ts";
 import { type Application, defaultVolumesOf } from "../../config/mod.ts";
 import { nextEvent } from "../../dependencies.ts";
@@ -7,7 +7,7 @@ import type { VolumeRecords } from "../../records.ts";
 import type { Assignment } from "../../rollout/mod.ts";
 import { named, UnusableVolume } from "../../volumes/mod.ts";
 import { DESCRIBE_MS } from "../limits.ts";
-import { parseStandbyRequest, type StandbyRequest } from "../messages.ts";
+import type { StandbyRequest, StoredRound } from "../messages.ts";
 import { generationOf } from "../rules/mod.ts";
 import type { AppContext, StandbyDependencies } from "./dependencies.ts";
 import { Holder } from "./holder.ts";
@@ -80,11 +80,10 @@ export class MemberStandbys {
   }
 
   /** Serves a request to this member as a standby. */
-  async serve(body: Json, call: ServedCall): Promise<Json> {
-    const request = parseStandbyRequest(body);
+  async serve(request: StandbyRequest, call: ServedCall): Promise<StoredRound | null> {
     await this.#awaitRole(request, call.signal);
     const { copies } = this.#rolesOf(request.app);
-    if (request.op === "describe") return await copies.describe() as unknown as Json;
+    if (request.op === "describe") return await copies.describe();
     await copies.receive(request, call);
     return null;
   }

@@ -15,13 +15,12 @@ import {
 } from "../../../../base/core/mod.ts";
 import { standbyOptionsOf } from "../../config/mod.ts";
 import { nextEvent } from "../../dependencies.ts";
-import { DEPLOY_TICK_MS } from "../../limits.ts";
+import { DEPLOY_TICK_MS, ROUND_ERROR_CHARACTERS } from "../../limits.ts";
 import type { StandbyRecord } from "../../records.ts";
 import { STAGED_ROUND } from "../../volumes/mod.ts";
 import {
   HANDOVER_COMMAND_MS,
   HANDOVER_POLL_MS,
-  ROUND_ERROR_CHARACTERS,
   ROUND_INTERVAL_MS,
   ROUND_REST_FACTOR,
 } from "../limits.ts";

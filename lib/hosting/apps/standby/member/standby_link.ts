@@ -1,9 +1,9 @@
 import type { Millis, ProcessFence } from "../../../../base/core/mod.ts";
 import { openStream, type Stream } from "../../../../base/streams/mod.ts";
 import type { Markers, NamedMember, StandbyRecord } from "../../records.ts";
-import { STANDBY_SERVICE } from "../../sync.ts";
+import { STANDBY_SERVICE } from "../../data_services.ts";
 import { isBrokenDisk, STAGED_ROUND } from "../../volumes/mod.ts";
-import { type ConfirmedRound, describeStandby } from "../messages.ts";
+import { type ConfirmedRound, describeStandby, type StandbyRequest } from "../messages.ts";
 import type { RoundSender } from "../rounds/mod.ts";
 import { generationOf } from "../rules/mod.ts";
 import type { AppContext } from "./dependencies.ts";
@@ -138,10 +138,11 @@ export class StandbyLink {
 
   #open(number: number, signal: AbortSignal): Stream {
     const { app, members, node } = this.#context;
-    const body = { op: "receive", app, generation: this.#generation, number };
+    const service = STANDBY_SERVICE.name;
+    const body: StandbyRequest = { op: "receive", app, generation: this.#generation, number };
     return openStream({ signal, idleMs: 0 }, (options) => {
-      options.pipe.watchIdle(node.ports.clock, STANDBY_SERVICE);
-      return members.call(this.member.id, { service: STANDBY_SERVICE, body, ...options });
+      options.pipe.watchIdle(node.ports.clock, service);
+      return members.call(this.member.id, { service, body, ...options });
     });
   }
 }

@@ -1,0 +1,149 @@
+/**
+ * Declares the system services that carry images, volumes and standbys between members. Every node
+ * loads this file, and the code that serves them loads on use.
+ */
+import {
+  array,
+  boolean,
+  expect,
+  integer,
+  matching,
+  object,
+  oneOf,
+  reply,
+  type Shape,
+  singleService,
+  string,
+  tableService,
+  unchecked,
+} from "../../base/core/shapes/mod.ts";
+import type { PullOrder } from "./images/mod.ts";
+import { LISTED_COPIES, ROUND_ERROR_CHARACTERS, VOLUME_CALL_MS } from "./limits.ts";
+import type { PullResult } from "./protocol/mod.ts";
+import type { FilesLoss, StoredRound } from "./standby/mod.ts";
+import type { Inventory, Marker, SetupState } from "./volumes/mod.ts";
+
+const name = matching("a name", /^[a-z0-9][a-z0-9_-]{0,62}$/);
+const path: Shape<string> = matching("a path", /^[^\0]{1,4096}$/);
+const id = matching("an id", /^[\w-]{1,64}$/);
+/** A field that its senders omit unless it is set. */
+const flag = boolean as Shape<true>;
+const nothing = reply<null>();
+
+/** Pulls an image, and streams `PullProgress`. For `null`, it returns the CPU architecture. */
+export const PULL_SERVICE = singleService("muster.apps-pull", { from: "voter" }, {
+  request: unchecked<PullOrder | null>(),
+  reply: reply<PullResult | string>(),
+});
+
+const marker: Shape<Marker> = object({ id, epoch: integer(0, 2 ** 48) }, { hasImageUsers: flag });
+const owner = matching("UID:GID", /^\d{1,10}:\d{1,10}$/);
+const place = { app: name, name };
+const marked = { request: object({ ...place, marker }), reply: nothing };
+
+/** The fields that members' replies and marker files share with the requests about volumes. */
+export const VOLUME_SHAPES = { id, marker, owner, path, place };
+
+/** What the master asks of a member about its volumes. */
+export const VOLUMES_SERVICE = tableService("muster.apps-volumes", { from: "voter" }, {
+  /**
+   * Lists the copies in the data directory, and the mounts in `sources` that exist. It waits up to
+   * `waitMs` for those, and with `counts` for fresh sizes.
+   */
+  "inventory": {
+    request: object({
+      sources: array(object({ ...place, source: path }), LISTED_COPIES),
+      waitMs: integer(0, VOLUME_CALL_MS),
+      counts: boolean,
+    }),
+    reply: reply<Inventory>(),
+  },
+  /** Makes an empty copy. */
+  "create": marked,
+  /** Likewise for one of several `copies`. It sets an earlier directory aside. */
+  "renew": marked,
+  /** Marks an existing directory. */
+  "adopt": {
+    request: object({ ...place, marker }, { source: path as Shape<string | undefined> }),
+    reply: reply<string | null>("A warning, if there is one"),
+  },
+  /** The source's stream of a move. */
+  "send": marked,
+  /** The target's stream of a move. */
+  "receive": marked,
+  /** Waits for the programs to stop, as the first step of a `Replacement`. */
+  "release": marked,
+  /** Takes the place of `release` in a conversion. It makes the copy, and streams its progress. */
+  "convert": {
+    request: object({ ...place, marker, copy: id, users: oneOf("image", "one"), owner }),
+    reply: nothing,
+  },
+  /** The second step of a `Replacement`. */
+  "replace": {
+    request: object({ ...place, marker, copy: id }),
+    reply: reply<boolean | "image">("Whether the copy is in place; `image` if with image users"),
+  },
+  /** Checks that there is room for `bytes`. */
+  "plan-conversion": {
+    request: object({ ...place, bytes: integer(0) }),
+    reply: reply<string[]>("The `UID:GID` that each of the volume's programs has as its one user"),
+  },
+  "setup": { request: object(place), reply: reply<SetupState>() },
+  /** Whether a standby's files are left. */
+  "has-rounds": { request: object({ app: name }), reply: reply<boolean>() },
+  "delete-previous": { request: object({ ...place, id }), reply: nothing },
+  /** Deletes the copy, if it still has that marker. */
+  "delete": { request: object(place, { marker }), reply: nothing },
+});
+
+/** The volumes' ids and epochs, which change with a restore or a move: see `generationOf`. */
+const generation = matching("a generation", /^[ -~]{1,4096}$/);
+const message = expect(
+  "a short string",
+  (value) => typeof value === "string" && value.length <= ROUND_ERROR_CHARACTERS,
+);
+
+/** The requests to a member as a standby. */
+export const STANDBY_SERVICE = tableService("muster.apps-standby", { from: "voter" }, {
+  describe: { request: object({ app: name, generation }), reply: reply<StoredRound>() },
+  /** A round's stream. */
+  receive: { request: object({ app: name, generation, number: integer(1) }), reply: reply<null>() },
+});
+
+/** The master takes a holder's report, and answers whether its lease is granted. */
+export const LEASE_SERVICE = singleService("muster.apps-lease", { from: "member" }, {
+  request: object({
+    app: name,
+    /** Whether a command or cron run is in progress, which a planned move has to wait for. */
+    hasCommands: boolean,
+  }, {
+    /** The last round that a standby has confirmed. */
+    round: object({
+      /** Counts the rounds that this holder has sent. */
+      number: integer(0),
+      /** That standby. */
+      member: string,
+      generation,
+      /** The last `StandbyRecord.barrier` (the master's request for a round) before it began. */
+      barrier: integer(0),
+      /** The time since the moment that its files are from. */
+      ageMs: integer(0),
+      /** For how long it paused the programs. */
+      pausedMs: integer(0),
+    }),
+    /** Set if the last attempt at a round failed. */
+    failure: object({
+      barrier: integer(0),
+      /** The reason, for operators. */
+      message,
+      /** Whether the standby had answered, so that the copying itself failed. */
+      hasBegun: boolean,
+    }, {
+      /** Set if the standby or the connection to it has failed. */
+      isRemote: flag as Shape<true | undefined>,
+    }),
+    /** Set if the holder's files cannot be used. */
+    loss: message as Shape<FilesLoss>,
+  }),
+  reply: reply<boolean>(),
+});
