@@ -1,11 +1,6 @@
 /** A project's plan, as data for `--json` and as text. */
 import { imageFor, programsOf } from "../../../hosting/apps/config/mod.ts";
-import {
-  type PlanRemarks,
-  type ProjectApp,
-  type Remark,
-  remarkText,
-} from "../../../hosting/apps/protocol/mod.ts";
+import { type ProjectApp, type Remark, remarkText } from "../../../hosting/apps/protocol/mod.ts";
 import { formatTable, sanitize } from "../../terminal/mod.ts";
 import {
   type Conversion,
@@ -110,7 +105,7 @@ export function planReport(
       ),
       ...plan.allowed.map(({ services, effect }) => `${services.join(", ")}: ${effect}`),
       ...servers.flatMap(serverWarnings),
-      ...remarks(shown, (app) => [...masterRemarks(app).warnings, ...uncheckedVolumes(app)]),
+      ...remarks(shown, (app) => [...app.release.plan.remarks.warnings, ...uncheckedVolumes(app)]),
     ],
     advice: adviceOn(withDependencies(advised, plan), plan),
   };
@@ -173,18 +168,14 @@ function remarks(
   );
 }
 
-function masterRemarks({ release: { plan } }: PlannedApp): PlanRemarks {
-  return plan.remarks as PlanRemarks;
-}
-
 function adviceOn(apps: readonly PlannedApp[], plan: ProjectPlan): string[] {
-  const aboutCluster = apps.flatMap((app) => masterRemarks(app).clusterAdvice);
+  const aboutCluster = apps.flatMap((app) => app.release.plan.remarks.clusterAdvice);
   const aboutServices = remarks(apps, (app) => [
     ...withReplicationAdvice(app, plan),
     ...imageVolumeAdvice(app, plan),
   ]);
   // A service may use applications outside the project, which have their own `services.json`.
-  const aboutOthers = apps.flatMap((app) => Object.entries(masterRemarks(app).appAdvice))
+  const aboutOthers = apps.flatMap((app) => Object.entries(app.release.plan.remarks.appAdvice))
     .filter(([name]) => !isInProject(name, plan))
     .flatMap(([, advice]) => advice);
   return [
@@ -201,7 +192,7 @@ function adviceOn(apps: readonly PlannedApp[], plan: ProjectPlan): string[] {
 function withReplicationAdvice(app: PlannedApp, { conversion }: ProjectPlan): readonly Remark[] {
   const services = conversion.services.filter((each) => each.application === app.name);
   const hasStore = services.some(({ isDataStore }) => isDataStore);
-  const advice = (masterRemarks(app).appAdvice[app.name] ?? [])
+  const advice = (app.release.plan.remarks.appAdvice[app.name] ?? [])
     .filter((each) => !hasStore || typeof each === "string" || each.code !== "REPLICA_MISSING");
   const [service, other] = services;
   if (!service?.isPostgres || service.volumes.length === 0 || other !== undefined) return advice;
@@ -224,7 +215,7 @@ function imageVolumeAdvice(app: PlannedApp, { conversion }: ProjectPlan): string
 
 /** The master's notes name each new volume, with its member. */
 function notesOn(app: PlannedApp): Remark[] {
-  return [...masterRemarks(app).notes, ...app.release.packed.notes];
+  return [...app.release.plan.remarks.notes, ...app.release.packed.notes];
 }
 
 function stopsFirst(app: PlannedApp): boolean {
