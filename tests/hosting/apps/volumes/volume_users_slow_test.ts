@@ -47,7 +47,7 @@ Deno.test("a voter may ask for a member's volumes, but no --join member or progr
         return call.call(this, member, request);
       },
   );
-  const body = { op: "list", sources: [], waitMs: 1_000, counts: false };
+  const body = { op: "inventory", sources: [], waitMs: 1_000, counts: false };
   const request = { service: VOLUMES_SERVICE.name, body, timeoutMs: 5_000 };
   const command = ["caller", JSON.stringify({ ...request, node: "node2" })];
   world.machines.files.set("/local.json", JSON.stringify({ programs: { caller: { command } } }));
