@@ -7,7 +7,6 @@ import {
   type AppMemberView,
   type AppView,
   type PlacementView,
-  volumeOfProblem,
 } from "../../hosting/apps/protocol/mod.ts";
 import type { Subject } from "./problem.ts";
 import { programSubject } from "./program_rules.ts";
@@ -261,7 +260,7 @@ function* adviceFor(app: AppView): Iterable<Fault> {
   const subject = appSubject(app);
   for (const problem of app.problems ?? []) {
     // `volume_rules.ts` reports the notes about volumes.
-    if (problem.kind !== "note" || volumeOfProblem(problem) !== undefined) continue;
+    if (problem.kind !== "note" || problem.volume !== undefined) continue;
     const message = `${app.name}: ${problem.message}`;
     yield { code: "APP_NOTE", subject, key: message, message, next: command("releases", app.name) };
   }

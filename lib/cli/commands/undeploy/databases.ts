@@ -24,8 +24,8 @@ interface LinkReport {
   readonly databases: readonly { name: string; oid: number; bytes: number; isManaged: boolean }[];
   /** The names of all databases on the server. */
   readonly allDatabases: readonly string[];
-  /** Those that are not the data of a replicated service. An older server omits this. */
-  readonly outsideProject?: readonly string[];
+  /** Those that are not the data of a replicated service. */
+  readonly outsideProject: readonly string[];
 }
 
 /** One application's login and databases on one server. */

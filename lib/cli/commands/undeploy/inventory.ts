@@ -114,7 +114,7 @@ async function obstacleOf(
   if (users.length > 0) return usedBy(users);
   if (!servers.includes(app)) return undefined;
   if (!isDeployed) return "it may hold the databases of other applications";
-  const { allDatabases, outsideProject = allDatabases } = await new Link(session, app, app)
+  const { allDatabases, outsideProject } = await new Link(session, app, app)
     .report();
   // The databases of a replicated service are purged with its whole project, and only then.
   const held = alongside === undefined ? allDatabases : outsideProject;

@@ -238,11 +238,6 @@ export function isPostgresRelease({ kind }: ReleaseView): boolean {
   return kind === "postgres";
 }
 
-/** The volume that a problem concerns. */
-export function volumeOfProblem({ volume }: AppProblem): AppProblem["volume"] {
-  return volume;
-}
-
 /** The start of an application's maintenance. */
 export interface MaintenanceView {
   /** When it began, in Unix milliseconds. */

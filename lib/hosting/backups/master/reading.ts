@@ -158,7 +158,7 @@ export async function replaceVolume(
   }
 }
 
-/** Refuses a member without a user pool. One before 0.8.0 has none, and would drop the owners. */
+/** Refuses a member without a user pool, which alone can restore the owners. */
 export function checkRestoresOwners(target: VolumeHost, volume: string): void {
   if (USER_POOL_TAG in target.tags) return;
   const advice = userPoolAdvice([target.name]);
