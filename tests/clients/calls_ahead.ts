@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { TextLineStream } from "@std/streams/text-line-stream";
-import { CLUSTER_VERSION } from "../support/clients/language.ts";
+import { CLUSTER_VERSION } from "../../lib/base/core/mod.ts";
 import type { WorkerHost } from "./worker_host.ts";
 
 /** Plays a node that sends calls ahead, if the worker takes them. */

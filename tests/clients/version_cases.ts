@@ -1,7 +1,8 @@
 /** The one check that the Python, Go and C libraries make of a node: its version. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { CLUSTER_VERSION } from "../../lib/base/core/mod.ts";
 import { ClientProgram } from "../support/clients/client_program.ts";
-import { CLUSTER_VERSION, type Language } from "../support/clients/language.ts";
+import type { Language } from "../support/clients/language.ts";
 import { deadAddress, failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { HungMember } from "./hung_member.ts";
 import type { WorkerHost } from "./worker_host.ts";

@@ -1,4 +1,4 @@
-import { CLUSTER_VERSION } from "../support/clients/language.ts";
+import { CLUSTER_VERSION } from "../../lib/base/core/mod.ts";
 
 /** The least that a library accepts as an answer to its hello. */
 export const WELCOME: object = { type: "welcome", protocol: 1, version: CLUSTER_VERSION, node: {} };

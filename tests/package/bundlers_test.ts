@@ -11,6 +11,7 @@ const CLIENT_SOURCES = new RegExp(`^lib/(?:base/|cluster/|messaging/)?(?:${
   [
     "(?:client|connect|contracts|core|std|streams|transport|wire)/",
     "(?:pubsub|queues|transactions)/(?:client|protocol|fanout)/",
+    "previous_release/capabilities",
     "rpc/(?!rpc|service_registry)",
     "io/(?:nodejs/|tls/(?!authority|handshakes|self_check|system_crypto|tls_securing)|\\w+\\.ts)",
     "security/(?:client/|rules/|link_guard)",

@@ -1,5 +1,3 @@
-import { VERSION } from "../../../lib/base/core/mod.ts";
-
 /** What the workers of some languages cannot do. */
 export type Ability =
   /** To serve several calls at once, and to hear that one is given up. */
@@ -37,9 +35,6 @@ export interface Language {
   /** Whether its workers take direct calls. */
   readonly hasDirectPath?: boolean;
 }
-
-/** The version in the handshake: 0.9.x is 9. */
-export const CLUSTER_VERSION: number = Number(VERSION.split(".")[1]);
 
 /** The files that a person copies. */
 export const CLIENTS: string = new URL("../../../scripts/clients/", import.meta.url).pathname;

@@ -1,7 +1,7 @@
 /** Plays both the node and the client of a worker. */
 import { assertEquals } from "@std/assert";
 import { Buffer } from "node:buffer";
-import { CLUSTER_VERSION } from "../../../support/clients/language.ts";
+import { CLUSTER_VERSION } from "../../../../lib/base/core/mod.ts";
 import { until } from "../../../support/polling.ts";
 import { type Built, Peer } from "./peers.ts";
 
