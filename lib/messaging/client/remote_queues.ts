@@ -1,9 +1,8 @@
-import type { Json } from "../../base/core/mod.ts";
 import {
   afterLostAttempt,
   isUrgent,
-  QUEUE_SERVICE,
   type QueueEngine,
+  QUEUES,
   waitOf,
 } from "../queues/protocol/mod.ts";
 import { Doubt } from "../../cluster/state/access/mod.ts";
@@ -24,12 +23,9 @@ export function remoteQueues(client: FailoverClient): QueueEngine {
         isPaced: !isUrgent(request),
       };
       const doubt = new Doubt();
-      const reply = await client.askMaster(
-        QUEUE_SERVICE,
-        request as unknown as Json,
-        patience,
-        waitOf(request),
-        doubt,
+      const reply = await QUEUES.call(
+        request,
+        (service, body) => client.askMaster(service, body, patience, waitOf(request), doubt),
       ) as never;
       return doubt.isUnknown ? afterLostAttempt(request, reply) : reply;
     },

@@ -1,6 +1,5 @@
-import type { Json } from "../../base/core/mod.ts";
 import type { InitiatorChannel } from "../transactions/client/mod.ts";
-import { PHASE_TWO_MS, TX_SERVICE } from "../transactions/protocol/mod.ts";
+import { PHASE_TWO_MS, TRANSACTIONS } from "../transactions/protocol/mod.ts";
 import type { FailoverClient } from "./failover_client.ts";
 
 /** Milliseconds to wait for one member before trying another. */
@@ -9,5 +8,8 @@ const TRY_MS = 2 * PHASE_TWO_MS;
 /** Sends transaction requests to the master through any member. */
 export function remoteTransactions(client: FailoverClient): InitiatorChannel["ask"] {
   return (request, timeoutMs, traceparent) =>
-    client.askMaster(TX_SERVICE, request as Json, { timeoutMs, tryMs: TRY_MS, traceparent });
+    TRANSACTIONS.call(
+      request,
+      (service, body) => client.askMaster(service, body, { timeoutMs, tryMs: TRY_MS, traceparent }),
+    );
 }

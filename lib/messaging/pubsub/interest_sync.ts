@@ -1,6 +1,6 @@
-import { backoffMs, type Clock, ClusterError, type Json, type Timer } from "../../base/core/mod.ts";
+import { backoffMs, type Clock, ClusterError, type Timer } from "../../base/core/mod.ts";
 import { RESYNC_MS, SUBSCRIPTIONS, SYNC_MS } from "./fanout/mod.ts";
-import { type InterestUpdate, parseInterest } from "./messages.ts";
+import { INTEREST, type InterestUpdate } from "./messages.ts";
 import type { Subscribers } from "./subscribers.ts";
 
 /** The member at the other end of an exchange. */
@@ -10,7 +10,7 @@ export interface SyncPartner {
   /** Whether it is worth calling. */
   readonly isLive: boolean;
   /** Sends an update. A full one is answered with the member's own; changes with a boolean. */
-  announce(update: InterestUpdate): Promise<Json>;
+  announce(update: InterestUpdate): Promise<InterestUpdate | boolean>;
   /** Records the member's subscriptions. */
   learn(update: InterestUpdate): boolean;
 }
@@ -104,6 +104,6 @@ export class InterestSync {
     this.#changed = new Set();
     this.#sentVersion = this.#subscribers.version;
     if (changed && await this.#partner.announce({ ...this.#updateOf([...changed]), since })) return;
-    this.#partner.learn(parseInterest(await this.#partner.announce(this.fullUpdate())));
+    this.#partner.learn(INTEREST.parse(await this.#partner.announce(this.fullUpdate())));
   }
 }

@@ -10,7 +10,7 @@ import { isLive, type MemberEvent } from "../../cluster/membership/swim/mod.ts";
 import type { NodeContext } from "../../base/part/mod.ts";
 import type { MemberCalls } from "../../base/rpc/mod.ts";
 import { Batch, type EncodedEvent, Routes, SYNC_MS, type Target } from "./fanout/mod.ts";
-import { type Receipt, ROOM_SERVICE, type TransactionEvent, TX_EVENT_SERVICE } from "./messages.ts";
+import { type Receipt, ROOM, type TransactionEvent, TX_EVENT } from "./messages.ts";
 import { type MeshContext, type Receiver, RemoteMember, type Shipment } from "./remote_member.ts";
 import { Subscribers } from "./subscribers.ts";
 import { TransactionEvents } from "./transaction_events.ts";
@@ -104,16 +104,11 @@ export class Mesh implements MeshContext, Receiver {
     timeoutMs: Millis,
     signal: AbortSignal,
   ): Promise<number> {
-    const calls = this.routes.joining(event.topic).map(
-      ({ destination, interest: [id, , group] }) => {
-        const body = { ...event, id, group };
-        return this.calls.call(destination.id, {
-          service: TX_EVENT_SERVICE,
-          body,
-          timeoutMs,
-          signal,
-        });
-      },
+    const calls = this.routes.joining(event.topic).map(({ destination, interest: [id, , group] }) =>
+      TX_EVENT.call(
+        { ...event, id, group: group as string },
+        (service, body) => this.calls.call(destination.id, { service, body, timeoutMs, signal }),
+      )
     );
     return (await Promise.all(calls)).length;
   }
@@ -157,8 +152,10 @@ export class Mesh implements MeshContext, Receiver {
     }
     if (outcome.congested === undefined) return;
     const waitMs = Math.max(1, Math.ceil(until - this.node.ports.clock.now()));
-    const body = { ids: outcome.congested, waitMs };
-    await this.calls.call(id, { service: ROOM_SERVICE, body, timeoutMs: waitMs, signal });
+    await ROOM.call(
+      { ids: outcome.congested, waitMs },
+      (service, body) => this.calls.call(id, { service, body, timeoutMs: waitMs, signal }),
+    );
   }
 
   #find(id: NodeId): RemoteMember | undefined {

@@ -1,11 +1,24 @@
 import {
-  ClusterError,
   isInteger,
   isJsonObject,
   isNonEmptyString,
   type Json,
   type JsonObject,
+  type Millis,
 } from "../../base/core/mod.ts";
+import {
+  array,
+  expect,
+  integer,
+  nonEmptyString,
+  openObject,
+  reply,
+  type SingleService,
+  singleService,
+  string,
+  type TypeOf,
+  unchecked,
+} from "../../base/core/shapes/mod.ts";
 import {
   countOf,
   type EventRun,
@@ -15,54 +28,45 @@ import {
   TOPIC_CHARACTERS,
 } from "./fanout/mod.ts";
 
-/** The system service by which members exchange their subscriptions. */
-export const INTEREST_SERVICE = "muster.events-interest";
-/** The system service that carries events between members. */
-export const DELIVER_SERVICE = "muster.events-deliver";
-/** The system service that answers once the given subscribers have room. */
-export const ROOM_SERVICE = "muster.events-room";
-/** The system service that takes a {@linkcode TransactionEvent} at the subscriber's member. */
-export const TX_EVENT_SERVICE = "muster.events-tx";
-/** The system service that takes an {@linkcode EventOutcome} from that subscriber. */
-export const OUTCOME_SERVICE = "muster.events-done";
-
-/** An event for one subscription that joins its transaction. */
-export interface TransactionEvent {
-  /** The subscription's id. */
-  readonly id: number;
-  /** Its group. */
-  readonly group: string;
-  /** The event's topic. */
-  readonly topic: string;
-  /** Its body. */
-  readonly body: Json;
-  /** The transaction's token. */
-  readonly tx: string;
-}
-
-/** What a subscriber has made of such an event. */
-export interface EventOutcome {
-  /** The secret that came with it. */
-  readonly receipt: string;
-  /** Why it failed, if it did. */
-  readonly error?: string;
-}
+const name = nonEmptyString(TOPIC_CHARACTERS);
+const natural = integer(0);
+const ids = array(natural, SUBSCRIPTIONS);
+const interest = expect<Interest>(
+  "an array of [id, pattern, group]",
+  (item) =>
+    Array.isArray(item) && item.length === 3 && isInteger(item[0]) && isName(item[1]) &&
+    (item[2] === null || isName(item[2])),
+);
+const interestUpdate = openObject({
+  // It changes when the sender restarts or forgets the receiver; sequences then start again.
+  session: name,
+  // The number of changes so far.
+  version: natural,
+  added: array(interest, SUBSCRIPTIONS),
+  removed: ids,
+  // The ids of those in `added` whose client is silent.
+  silent: ids,
+}, {
+  // The version that the receiver has acknowledged.
+  since: natural,
+});
+const transactionEvent = openObject({
+  id: natural,
+  group: name,
+  topic: name,
+  body: unchecked<Json>(),
+  tx: string,
+});
+const eventOutcome = openObject({ receipt: name }, { error: string });
 
 /** A node's subscriptions: all of them, or with `since` the changes after that version. */
-export interface InterestUpdate {
-  /** Changes when the sender restarts or forgets the receiver; sequences then start again. */
-  readonly session: string;
-  /** The number of changes so far. */
-  readonly version: number;
-  /** The version that the receiver has acknowledged. */
-  readonly since?: number;
-  /** New subscriptions. */
-  readonly added: readonly Interest[];
-  /** The ids of those that have ended. */
-  readonly removed: readonly number[];
-  /** The ids of those in `added` whose client is silent. */
-  readonly silent?: readonly number[];
-}
+export type InterestUpdate = TypeOf<typeof interestUpdate>;
+
+/** An event for the subscription `id` of a `group`, which joins the transaction `tx`. */
+export type TransactionEvent = TypeOf<typeof transactionEvent>;
+
+/** What a subscriber has made of such an event. `receipt` is the secret that came with it. */
+export type EventOutcome = TypeOf<typeof eventOutcome>;
 
 /** A subscription, the sequence number of its last event, and its events unless it gets all. */
 export type Recipient = readonly [id: number, sequence: number, positions?: readonly number[]];
@@ -91,6 +95,41 @@ export interface Receipt {
   stale?: true;
 }
 
+/** Exchanges subscriptions. The reply to a full update is the member's own. */
+export const INTEREST: SingleService<InterestUpdate, InterestUpdate | boolean> = singleService(
+  "muster.events-interest",
+  { from: "member" },
+  { request: interestUpdate, reply: reply() },
+);
+
+/** Carries events between members. */
+export const DELIVER: SingleService<EventDelivery, Receipt> = singleService(
+  "muster.events-deliver",
+  { from: "member" },
+  { request: expect("a delivery of events", isDelivery), reply: reply() },
+);
+
+/** Answers once the given subscribers have room. The RPC layer reads `waitMs`. */
+export const ROOM: SingleService<{ ids: number[]; waitMs?: Millis }, void> = singleService(
+  "muster.events-room",
+  { from: "member" },
+  { request: openObject({ ids }), reply: reply() },
+);
+
+/** Takes an event in a transaction to the subscriber's member. */
+export const TX_EVENT: SingleService<TransactionEvent, null> = singleService(
+  "muster.events-tx",
+  { from: "member" },
+  { request: transactionEvent, reply: reply() },
+);
+
+/** Takes that subscriber's answer. */
+export const OUTCOME: SingleService<EventOutcome, null> = singleService(
+  "muster.events-done",
+  { from: "anyone" },
+  { request: eventOutcome, reply: reply(), rights: ["subscribe"] },
+);
+
 function isArrayOf(value: unknown, most: number, isItem: (item: unknown) => boolean): boolean {
   return Array.isArray(value) && value.length <= most && value.every((item) => isItem(item));
 }
@@ -99,22 +138,7 @@ function isName(value: unknown): boolean {
   return isNonEmptyString(value, TOPIC_CHARACTERS);
 }
 
-/** Reads what a member says of its subscriptions. */
-export function parseInterest(body: unknown): InterestUpdate {
-  const { session, version, since = 0, added, removed, silent = [] } = Object(body) as JsonObject;
-  const isInterest = (item: unknown): boolean =>
-    Array.isArray(item) && item.length === 3 && isInteger(item[0]) && isName(item[1]) &&
-    (item[2] === null || isName(item[2]));
-  if (
-    isName(session) && isInteger(version) && isInteger(since) &&
-    isArrayOf(added, SUBSCRIPTIONS, isInterest) && isArrayOf(removed, SUBSCRIPTIONS, isInteger) &&
-    isArrayOf(silent, SUBSCRIPTIONS, isInteger)
-  ) return body as InterestUpdate;
-  throw new ClusterError("BAD_REQUEST", "Malformed list of subscriptions");
-}
-
-/** Reads events from a member. */
-export function parseDelivery(body: unknown): EventDelivery {
+function isDelivery(body: unknown): boolean {
   const { sessions, to, wait, characters, events } = Object(body) as JsonObject;
   const isRun = (item: unknown): boolean =>
     isJsonObject(item) && isName(item["topic"]) && Array.isArray(item["bodies"]);
@@ -122,32 +146,6 @@ export function parseDelivery(body: unknown): EventDelivery {
   const isRecipient = (item: unknown): boolean =>
     Array.isArray(item) && isInteger(item[0]) && isInteger(item[1]) &&
     (item.length === 2 || isArrayOf(item[2], count, (at) => isInteger(at, 0, count - 1)));
-  if (
-    isArrayOf(sessions, 2, isName) && typeof wait === "boolean" && isInteger(characters) &&
-    count <= REQUEST_EVENTS && isArrayOf(to, SUBSCRIPTIONS, isRecipient)
-  ) return body as EventDelivery;
-  throw new ClusterError("BAD_REQUEST", "Malformed delivery of events");
-}
-
-/** Reads the subscription ids of a request for room. */
-export function parseRoom(body: unknown): number[] {
-  const { ids } = Object(body) as JsonObject;
-  if (isArrayOf(ids, SUBSCRIPTIONS, isInteger)) return ids as number[];
-  throw new ClusterError("BAD_REQUEST", '"ids" must be an array of subscription ids');
-}
-
-/** Reads an event in a transaction from a member. */
-export function parseTransactionEvent(body: unknown): TransactionEvent {
-  const { id, group, topic, tx } = Object(body) as JsonObject;
-  if (isInteger(id) && isName(group) && isName(topic) && typeof tx === "string") {
-    return body as TransactionEvent;
-  }
-  throw new ClusterError("BAD_REQUEST", "Malformed event in a transaction");
-}
-
-/** Reads a subscriber's answer. */
-export function parseOutcome(body: unknown): EventOutcome {
-  const { receipt, error = "" } = Object(body) as JsonObject;
-  if (isName(receipt) && typeof error === "string") return body as EventOutcome;
-  throw new ClusterError("BAD_REQUEST", 'Expected a "receipt", and an optional string "error"');
+  return isArrayOf(sessions, 2, isName) && typeof wait === "boolean" && isInteger(characters) &&
+    count <= REQUEST_EVENTS && isArrayOf(to, SUBSCRIPTIONS, isRecipient);
 }

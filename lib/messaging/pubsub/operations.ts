@@ -9,10 +9,12 @@ import {
   operation,
   reply,
   type ServiceOperation,
-  shape,
+  type SingleService,
+  singleService,
   type TypeOf,
+  unchecked,
 } from "../../base/core/shapes/mod.ts";
-import { inboxTopic } from "../../base/rpc/mod.ts";
+import { inboxTopic, PUBLISH_SERVICE, SUBSCRIBE_SERVICE } from "../../base/rpc/mod.ts";
 import {
   checkName,
   CLIENT_PREFIX,
@@ -27,7 +29,7 @@ import {
 } from "./fanout/mod.ts";
 
 /** Topics and bodies are validated when they are encoded. */
-const json = shape<Json>({}, () => {});
+const json = unchecked<Json>();
 const event = object({}, { topic: json, body: json, bodies: array(json, REQUEST_EVENTS) });
 const events = array(either("body", "bodies", false, event), REQUEST_EVENTS);
 const tx = matching("the token of a transaction", /^[\w./-]{1,256}$/);
@@ -41,16 +43,24 @@ const subscription = object({}, {
 });
 const subscribe = either("pattern", "inbox", true, subscription);
 
+/** The body of a publish request. */
+export type PublishRequest = TypeOf<typeof publish>;
+/** The body of a subscribe request. */
+export type SubscribeRequest = TypeOf<typeof subscribe>;
+
 /** The operations on events. Each is a service of its own, `muster.NAME`. */
-export const EVENT_OPERATIONS: Record<"publish" | "subscribe", ServiceOperation> = {
+export const EVENT_OPERATIONS: {
+  publish: ServiceOperation<PublishRequest, Json>;
+  subscribe: ServiceOperation<SubscribeRequest, never>;
+} = {
   publish: operation({
     description: "Publishes events: all of them, or none if one is invalid or forbidden.",
     request: publish,
     reply: reply("`{deliveries}`, and with `wait` also `jobs`"),
     rights: [{
       description: "`publish` on each topic",
-      needs: (body) =>
-        Array.from(new Set(parsePublish(body).runs.map(({ topic }) => topic)), (topic) => {
+      needs: (request) =>
+        Array.from(new Set(runsOf(request).map(({ topic }) => topic)), (topic) => {
           checkName("topic", topic);
           return needToPublish(topic);
         }),
@@ -64,8 +74,8 @@ export const EVENT_OPERATIONS: Record<"publish" | "subscribe", ServiceOperation>
     rights: [{
       description: "`subscribe` on the pattern, or any `call` or `offer` for an inbox; " +
         "with `transactional`, also `transact` or any `offer`",
-      needs(body) {
-        const { pattern, group } = parseSubscribe(body);
+      needs(request) {
+        const { pattern, group } = subscriptionOf(request);
         // It can abort the transaction of any publisher, which a mere reader must not.
         if (group?.startsWith(TRANSACTIONAL_PREFIX)) {
           return [needToSubscribe(pattern), { action: "transact", or: { action: "offer" } }];
@@ -79,27 +89,35 @@ export const EVENT_OPERATIONS: Record<"publish" | "subscribe", ServiceOperation>
   }),
 };
 
-/** Reads a publish request. */
-export function parsePublish(request: unknown): { runs: EventRun[]; wait: boolean; tx?: string } {
-  publish(request, "publish");
-  const { events, wait = false, tx } = request as TypeOf<typeof publish>;
+/** The system service that publishes a client's events. */
+export const PUBLISH: SingleService<PublishRequest, Json> = singleService(
+  PUBLISH_SERVICE,
+  { from: "anyone" },
+  EVENT_OPERATIONS.publish,
+);
+
+/** The system service that streams events to a client. */
+export const SUBSCRIBE: SingleService<SubscribeRequest, never> = singleService(
+  SUBSCRIBE_SERVICE,
+  { from: "anyone" },
+  EVENT_OPERATIONS.subscribe,
+);
+
+/** The events of a request. Throws `BAD_REQUEST` if there are too many. */
+export function runsOf({ events, tx }: PublishRequest): EventRun[] {
   const runs = events.map(({ topic, body, bodies = [body] }) => ({ topic, bodies }) as EventRun);
   if (tx !== undefined && countOf(runs) !== 1) {
     throw new ClusterError("BAD_REQUEST", 'With "tx", "events" must have one event');
   }
-  if (countOf(runs) <= REQUEST_EVENTS) return { runs, wait, ...tx && { tx } };
+  if (countOf(runs) <= REQUEST_EVENTS) return runs;
   throw new ClusterError("BAD_REQUEST", `"events" must have at most ${REQUEST_EVENTS} events`);
 }
 
-/** Reads a subscribe request. */
-export function parseSubscribe(
-  request: unknown,
+/** What a request subscribes to. Throws `BAD_REQUEST` if its options contradict each other. */
+export function subscriptionOf(
+  { pattern, group = null, inbox = "", lossy = false, transactional }: SubscribeRequest,
   principal?: string,
 ): { pattern: string; group: string | null; isLossy: boolean } {
-  subscribe(request, "subscribe");
-  const { pattern, group = null, inbox = "", lossy = false, transactional } = request as TypeOf<
-    typeof subscribe
-  >;
   if (!transactional) {
     return { pattern: pattern ?? inboxTopic(inbox, principal), group, isLossy: lossy };
   }

@@ -7,15 +7,12 @@ import {
   OUTCOME_UNKNOWN,
   RequestYielder,
 } from "../../base/core/mod.ts";
-import { needsOfOperation } from "../../base/core/shapes/mod.ts";
 import type { MembershipService } from "../../cluster/membership/mod.ts";
 import type { NodeContext, Part } from "../../base/part/mod.ts";
 import {
   isTraceparent,
-  PUBLISH_SERVICE,
   type Rpc,
   type ServedCall,
-  SUBSCRIBE_SERVICE,
   type SystemServices,
 } from "../../base/rpc/mod.ts";
 import { ClientSilence, RateLimitedWarnings } from "../../base/transport/mod.ts";
@@ -23,19 +20,15 @@ import { EventClient, type Publication, type TopicHandler } from "./client/mod.t
 import { CLIENT_PREFIX, EventEncoder, expand, traced } from "./fanout/mod.ts";
 import { localFeed, streamFeed } from "./feeds.ts";
 import type { Mesh } from "./mesh.ts";
+import { DELIVER, INTEREST, OUTCOME, ROOM, TX_EVENT } from "./messages.ts";
 import {
-  DELIVER_SERVICE,
-  INTEREST_SERVICE,
-  OUTCOME_SERVICE,
-  parseDelivery,
-  parseInterest,
-  parseOutcome,
-  parseRoom,
-  parseTransactionEvent,
-  ROOM_SERVICE,
-  TX_EVENT_SERVICE,
-} from "./messages.ts";
-import { EVENT_OPERATIONS, parsePublish, parseSubscribe } from "./operations.ts";
+  PUBLISH,
+  type PublishRequest,
+  runsOf,
+  SUBSCRIBE,
+  type SubscribeRequest,
+  subscriptionOf,
+} from "./operations.ts";
 import type { Subscriber } from "./subscribers.ts";
 
 /** Subscribers that the status and the metrics name. */
@@ -59,46 +52,23 @@ export interface EventStore {
 export class PubSub implements Part {
   readonly name = "events";
   readonly services: SystemServices = {
-    [PUBLISH_SERVICE]: {
-      from: "anyone",
-      needs: (body) => needsOfOperation(EVENT_OPERATIONS.publish, body),
-      serve: (body, call) => this.#servePublish(body, call),
-    },
-    [SUBSCRIBE_SERVICE]: {
-      from: "anyone",
-      needs: (body) => needsOfOperation(EVENT_OPERATIONS.subscribe, body),
-      serve: (body, call) => this.#serveSubscribe(body, call),
-    },
-    [INTEREST_SERVICE]: {
-      from: "member",
-      serve: async (body, { from }) => {
-        const update = parseInterest(body);
-        const member = (this.#mesh ?? await this.#load()).caller(from);
-        const isTaken = member.learn(update);
-        if (update.since !== undefined) return isTaken;
-        return member.interest.fullUpdate() as unknown as Json;
-      },
-    },
-    [DELIVER_SERVICE]: {
-      from: "member",
-      serve: async (body, { from }) =>
-        (this.#mesh ?? await this.#load()).caller(from).receive(parseDelivery(body)) as Json,
-    },
-    [TX_EVENT_SERVICE]: {
-      from: "member",
-      serve: async (body, { signal }) =>
-        await (await this.#load()).inTransactions.deliver(parseTransactionEvent(body), signal),
-    },
-    [OUTCOME_SERVICE]: {
-      from: "anyone",
-      needs: () => [{ action: "subscribe" }],
-      serve: async (body) => (await this.#load()).inTransactions.finish(parseOutcome(body)),
-    },
-    [ROOM_SERVICE]: {
-      from: "member",
-      serve: async (body, { signal }) =>
-        await (this.#mesh ?? await this.#load()).subscribers.room(parseRoom(body), signal),
-    },
+    ...PUBLISH.offer((request, call: ServedCall) => this.#servePublish(request, call)),
+    ...SUBSCRIBE.offer((request, call: ServedCall) => this.#serveSubscribe(request, call)),
+    ...INTEREST.offer(async (update, { from }: ServedCall) => {
+      const member = (this.#mesh ?? await this.#load()).caller(from);
+      const isTaken = member.learn(update);
+      return update.since === undefined ? member.interest.fullUpdate() : isTaken;
+    }),
+    ...DELIVER.offer(async (delivery, { from }: ServedCall) =>
+      (this.#mesh ?? await this.#load()).caller(from).receive(delivery)
+    ),
+    ...TX_EVENT.offer(async (event, { signal }: ServedCall) =>
+      await (await this.#load()).inTransactions.deliver(event, signal)
+    ),
+    ...OUTCOME.offer(async (outcome) => (await this.#load()).inTransactions.finish(outcome)),
+    ...ROOM.offer(async ({ ids }, { signal }: ServedCall) =>
+      await (this.#mesh ?? await this.#load()).subscribers.room(ids, signal)
+    ),
   };
   /** The API for the node's own program. */
   readonly client: EventClient;
@@ -124,7 +94,11 @@ export class PubSub implements Part {
     this.client = new EventClient({
       send: (publication) => yielder.take(() => this.#publish(publication)),
       open: async (request, signal) => ({
-        ...localFeed(await this.#subscribe(request, "in process", signal), yielder, signal),
+        ...localFeed(
+          await this.#subscribe(SUBSCRIBE.parse(request), "in process", signal),
+          yielder,
+          signal,
+        ),
         clock: node.ports.clock,
       }),
       around: (handler) => this.#traced(handler),
@@ -200,9 +174,10 @@ export class PubSub implements Part {
     );
   }
 
-  #servePublish(request: Json, call: ServedCall): Promise<Json> {
+  #servePublish(request: PublishRequest, call: ServedCall): Promise<Json> {
     const { deadline, traceparent, principal } = call;
-    const { runs, wait: isAwaited, tx } = parsePublish(request);
+    const { wait: isAwaited = false, tx } = request;
+    const runs = runsOf(request);
     const encoder = new EventEncoder();
     const events = expand(runs).map(({ topic, body }) => encoder.encode(topic, body));
     const timeoutMs = Math.max(1, (deadline - this.#node.ports.clock.now()) * PASSED_TIME);
@@ -284,12 +259,12 @@ export class PubSub implements Part {
   }
 
   async #subscribe(
-    request: unknown,
+    request: SubscribeRequest,
     owner: string,
     signal: AbortSignal,
     principal?: string,
   ): Promise<Subscriber> {
-    const { pattern, group, isLossy } = parseSubscribe(request, principal);
+    const { pattern, group, isLossy } = subscriptionOf(request, principal);
     const mesh = this.#mesh ?? await this.#load();
     if (signal.aborted) throw new ClusterError("CANCELLED", "The subscription was cancelled");
     void mesh.start();
@@ -299,10 +274,10 @@ export class PubSub implements Part {
     return subscriber;
   }
 
-  async #serveSubscribe(request: Json, call: ServedCall): Promise<never> {
+  async #serveSubscribe(request: SubscribeRequest, call: ServedCall): Promise<never> {
     const { pipe, principal, remote } = call;
     if (pipe === undefined) {
-      throw new ClusterError("BAD_REQUEST", `"${SUBSCRIBE_SERVICE}" must be called as a stream`);
+      throw new ClusterError("BAD_REQUEST", `"${SUBSCRIBE.name}" must be called as a stream`);
     }
     // This node's programs cannot subscribe elsewhere, so they stay until they have stopped.
     const mayMove = call.rights?.isProgram !== true;

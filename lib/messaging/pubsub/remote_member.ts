@@ -24,9 +24,9 @@ import {
 } from "./fanout/mod.ts";
 import { InterestSync, type SyncPartner } from "./interest_sync.ts";
 import {
-  DELIVER_SERVICE,
+  DELIVER,
   type EventDelivery,
-  INTEREST_SERVICE,
+  INTEREST,
   type InterestUpdate,
   type Receipt,
   type Recipient,
@@ -101,7 +101,7 @@ export class RemoteMember implements Receiver, SyncPartner {
     this.queue = new DeliveryQueue(subscribers.budget, async (text) => {
       if (!this.isLive) throw new ClusterError("UNREACHABLE", `${name} is gone`, OUTCOME_UNKNOWN);
       const body = new EncodedJson(text) as unknown as Json;
-      return Object(await calls.call(id, { service: DELIVER_SERVICE, body }));
+      return Object(await calls.call(id, { service: DELIVER.name, body }));
     });
   }
 
@@ -109,9 +109,11 @@ export class RemoteMember implements Receiver, SyncPartner {
     return this.isLive && this.#report === undefined;
   }
 
-  announce(update: InterestUpdate): Promise<Json> {
-    const request = { service: INTEREST_SERVICE, body: update as unknown as Json };
-    return this.#context.calls.call(this.id, { ...request, timeoutMs: SYNC_MS });
+  announce(update: InterestUpdate): Promise<InterestUpdate | boolean> {
+    return INTEREST.call(
+      update,
+      (service, body) => this.#context.calls.call(this.id, { service, body, timeoutMs: SYNC_MS }),
+    );
   }
 
   /** Returns `false` if the update builds on a version that this node lacks. */

@@ -1,4 +1,4 @@
-import { ClusterError, type Json, onAbort } from "../../base/core/mod.ts";
+import { ClusterError, onAbort } from "../../base/core/mod.ts";
 import type { NodeContext } from "../../base/part/mod.ts";
 import { Batch, isTransactional, matches, TRANSACTION_EVENTS } from "./fanout/mod.ts";
 import type { EventOutcome, Receipt, TransactionEvent } from "./messages.ts";
@@ -47,7 +47,7 @@ export class TransactionEvents {
   }
 
   /** Takes a subscriber's answer. A late one changes nothing. */
-  finish({ receipt, error }: EventOutcome): Json {
+  finish({ receipt, error }: EventOutcome): null {
     this.#awaited.get(parseInt(receipt))?.get(receipt)?.(error);
     return null;
   }

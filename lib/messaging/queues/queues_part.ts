@@ -1,6 +1,5 @@
 import {
   ClusterError,
-  type Json,
   type Metric,
   type Millis,
   onAbort,
@@ -25,13 +24,11 @@ import type { ExternalContext, ExternalEngine } from "./external_engine.ts";
 import {
   checkNotCron,
   type JobDatabase,
-  needsOfQueueRequest,
-  parseQueueRequest,
-  QUEUE_SERVICE,
   type QueueCaller,
   type QueueEngine,
   type QueueReply,
   type QueueRequest,
+  QUEUES,
   takesRequestId,
 } from "./protocol/mod.ts";
 import { queueMetrics } from "./queue_metrics.ts";
@@ -140,11 +137,7 @@ export class Queues implements Part, QueueEngine {
     });
     this.bindings = new TopicBindings(node, this);
     this.services = {
-      [QUEUE_SERVICE]: {
-        from: "anyone",
-        needs: (body) => needsOfQueueRequest(parseQueueRequest(body)),
-        serve: (body, call) => this.#serve(parseQueueRequest(body), call),
-      },
+      ...QUEUES.offer((request, call: ServedCall) => this.#serve(request, call)),
       ...dispatch.services,
       ...senders.services,
       ...this.bindings.services,
@@ -213,7 +206,7 @@ export class Queues implements Part, QueueEngine {
     yield* queueMetrics(engine?.overview() ?? [], engine?.schedules() ?? []);
   }
 
-  async #serve(request: QueueRequest, call: ServedCall): Promise<Json> {
+  async #serve(request: QueueRequest, call: ServedCall): Promise<QueueReply> {
     const { id, ports: { clock, ids } } = this.#node;
     if (request.op === "publish") {
       throw new ClusterError("BAD_REQUEST", 'Publish events with the service "muster.publish"');
@@ -223,9 +216,9 @@ export class Queues implements Part, QueueEngine {
     if (takesRequestId(request)) request.requestId ??= ids.next();
     const maySee = (): boolean =>
       call.rights?.allows({ action: "see" }) ?? call.principal === undefined;
-    let reply: Record<string, Json>;
+    let reply: QueueReply;
     try {
-      reply = await this.#execute(request, callerOf(request, call, clock)) as typeof reply;
+      reply = await this.#execute(request, callerOf(request, call, clock));
     } catch (error) {
       if (!(error instanceof ClusterError) || maySee()) throw error;
       throw ClusterError.from({ ...error.toJSON(), message: withoutHint(error) });
@@ -236,7 +229,7 @@ export class Queues implements Part, QueueEngine {
     if (leader === id || !isFrequent || !maySee() || call.rights?.isProgram) return reply;
     // A busy client does better to connect to the master.
     const master = membership.record(leader)?.address;
-    return master === undefined ? reply : { ...reply, master };
+    return master === undefined ? reply : { ...reply, master } as QueueReply;
   }
 
   async #execute<Request extends QueueRequest>(

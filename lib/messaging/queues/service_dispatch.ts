@@ -1,13 +1,13 @@
 import {
   ClusterError,
   isNonEmptyString,
-  type Json,
   type Millis,
   type NodeId,
   onAbort,
   SERVICE_NAME_CHARACTERS,
   type Timer,
 } from "../../base/core/mod.ts";
+import { array, expect, reply, singleService } from "../../base/core/shapes/mod.ts";
 import type { MembershipService } from "../../cluster/membership/mod.ts";
 import type { NodeContext } from "../../base/part/mod.ts";
 import type { Rpc, SystemServices } from "../../base/rpc/mod.ts";
@@ -16,13 +16,24 @@ import { failedAttempt, type JobWorker, logFailure, type QueueClient } from "./c
 import { MAX_QUEUES, type QueueInfo } from "./protocol/mod.ts";
 import type { ServiceRunner } from "./service_runner.ts";
 
-/** The system service by which the master tells a member which queues feed its services. */
-const BINDINGS_SERVICE = "muster.queue-bindings";
 /** Milliseconds between two announcements, which also reach members that have just come. */
 const ANNOUNCE_MS = 500;
 
 /** A queue and the service that it calls. */
 type Binding = [queue: string, service: string];
+
+const binding = expect<Binding>(
+  "an array of [queue, service] pairs",
+  (item) =>
+    Array.isArray(item) && item.length === 2 &&
+    item.every((name) => isNonEmptyString(name, SERVICE_NAME_CHARACTERS)),
+);
+
+/** The system service by which the master tells a member which queues feed its services. */
+const BINDINGS = singleService("muster.queue-bindings", { from: "voter" }, {
+  request: array(binding, MAX_QUEUES),
+  reply: reply<void>(),
+});
 
 /**
  * Connects queues that have a `to` with their services. The master announces each such queue to the
@@ -30,9 +41,7 @@ type Binding = [queue: string, service: string];
  */
 export class ServiceDispatch {
   /** What the master calls. */
-  readonly services: SystemServices = {
-    [BINDINGS_SERVICE]: { from: "voter", serve: (body) => this.#follow(parseBindings(body)) },
-  };
+  readonly services: SystemServices = BINDINGS.offer((all) => this.#follow(new Map(all)));
   readonly #newRunner: (service: string) => ServiceRunner;
   readonly #node: NodeContext;
   readonly #membership: MembershipService;
@@ -76,9 +85,12 @@ export class ServiceDispatch {
         told = [...byMember].filter(([, bindings]) => bindings.length > 0).map(([member]) =>
           member
         );
-        for (const [member, body] of byMember) {
+        for (const [member, bindings] of byMember) {
           // A member that misses its last announcement keeps a consumer, which gets no jobs.
-          this.#rpc.client.call(member, { service: BINDINGS_SERVICE, body }).catch(() => {});
+          BINDINGS.call(
+            bindings,
+            (service, body) => this.#rpc.client.call(member, { service, body }),
+          ).catch(() => {});
         }
         repeat(ANNOUNCE_MS);
       });
@@ -125,14 +137,4 @@ export class ServiceDispatch {
       void worker.close({ timeoutMs: Infinity });
     }
   }
-}
-
-function parseBindings(body: Json): Map<string, string> {
-  const isBinding = (item: Json): boolean =>
-    Array.isArray(item) && item.length === 2 &&
-    item.every((name) => isNonEmptyString(name, SERVICE_NAME_CHARACTERS));
-  if (Array.isArray(body) && body.length <= MAX_QUEUES && body.every(isBinding)) {
-    return new Map(body as Binding[]);
-  }
-  throw new ClusterError("BAD_REQUEST", "Expected an array of [queue, service] pairs");
 }

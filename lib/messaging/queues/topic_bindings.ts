@@ -6,6 +6,7 @@ import {
   OUTCOME_UNKNOWN,
   RateLimit,
 } from "../../base/core/mod.ts";
+import { reply, singleService, unchecked } from "../../base/core/shapes/mod.ts";
 import type { MembershipService } from "../../cluster/membership/mod.ts";
 import { isLive } from "../../cluster/membership/swim/mod.ts";
 import type { NodeContext } from "../../base/part/mod.ts";
@@ -24,7 +25,10 @@ import type { MemberCalls, SystemServices } from "../../base/rpc/mod.ts";
 import { BATCH_JOBS, type QueueEngine, type QueueReply } from "./protocol/mod.ts";
 
 /** The system service that tells a member that the bound topics have changed. */
-const CHANGED_SERVICE = "muster.queue-topics";
+const CHANGED = singleService("muster.queue-topics", { from: "member" }, {
+  request: unchecked<null>(),
+  reply: reply<void>(),
+});
 /** Milliseconds for which a member trusts its copy of them, in case it missed that call. */
 const COPY_MS = 5_000;
 
@@ -34,9 +38,7 @@ const COPY_MS = 5_000;
  */
 export class TopicBindings implements EventStore {
   /** What other members call. */
-  readonly services: SystemServices = {
-    [CHANGED_SERVICE]: { from: "member", serve: () => void (this.#freshUntil = -Infinity) },
-  };
+  readonly services: SystemServices = CHANGED.offer(() => void (this.#freshUntil = -Infinity));
   lost = 0;
   readonly #node: NodeContext;
   readonly #engine: QueueEngine;
@@ -57,9 +59,12 @@ export class TopicBindings implements EventStore {
 
   /** Resolves when the reachable members know that a binding has changed. */
   async announce(membership: MembershipService, calls: MemberCalls): Promise<void> {
-    const request = { service: CHANGED_SERVICE, body: null, timeoutMs: SYNC_MS };
     const members = membership.members().filter(({ state }) => isLive(state));
-    await Promise.allSettled(members.map(({ id }) => calls.call(id, request)));
+    await Promise.allSettled(
+      members.map(({ id }) =>
+        CHANGED.call(null, (service, body) => calls.call(id, { service, body, timeoutMs: SYNC_MS }))
+      ),
+    );
   }
 
   async store(publication: Publication): Promise<number> {

@@ -20,17 +20,9 @@ import {
   streamInTransaction,
   type TransactionHost,
 } from "../../base/rpc/mod.ts";
-import type { Verdict } from "./coordinator/mod.ts";
-import { parseStoreReport } from "./envelopes.ts";
+import { type AskMaster, type MemberRequest, parseStoreReport } from "./envelopes.ts";
 import { control, controlCall, HostedBranch } from "./hosted_branch.ts";
-import {
-  type AskMaster,
-  type EarlyEnlistment,
-  type EnlistEarly,
-  type Enlisted,
-  lossIn,
-  type StandIn,
-} from "./members.ts";
+import { type EarlyEnlistment, type EnlistEarly, lossIn } from "./members.ts";
 import {
   ALL_STAGED_BYTES,
   branchId,
@@ -48,6 +40,9 @@ import {
   TX_STEP_MS,
   txAborted,
 } from "./protocol/mod.ts";
+
+/** Who may finish the branch of a lost participant. */
+type StandIn = Pick<Extract<MemberRequest, { op: "tell" }>, "service" | "program">;
 
 /** A branch that a participant's own hooks hold prepared, outside any slot. */
 interface Parked {
@@ -296,7 +291,7 @@ export class BranchHost implements TransactionHost {
     const first = this.#firsts.get(token.id);
     const early = first?.isOpen ? this.#enlistEarly(request) : undefined;
     const enlistment = early && first?.vouchFor(service, checkStored(token.id, early));
-    const found = early?.expected ?? await this.#askMaster<Enlisted | null>(request);
+    const found = early?.expected ?? await this.#askMaster(request);
     if (found === null) throw this.#refusal(service);
     if (found.node !== node) return found.node;
     const gid = branchId(token.id, found.participant);
@@ -406,7 +401,7 @@ export class BranchHost implements TransactionHost {
   ): void {
     while (gids.length > 0) {
       const branches = gids.splice(0, TX_BATCH).map((gid) => ({ gid, resource: null }));
-      this.#askMaster<Verdict[]>({ op: "judge", branches, isPrepared }).then((verdicts) => {
+      this.#askMaster({ op: "judge", branches, isPrepared }).then((verdicts) => {
         for (const [index, { gid }] of branches.entries()) {
           const verdict = verdicts[index];
           if (verdict === "commit" || verdict === "abort") act(gid, verdict).catch(() => {});

@@ -1,11 +1,11 @@
 /** Serves the transaction requests that clients and workers send to this node. */
-import type { Clock, Json } from "../../base/core/mod.ts";
+import type { Clock } from "../../base/core/mod.ts";
 import type { ServedCall } from "../../base/rpc/mod.ts";
 import { checkNotCron } from "../queues/protocol/mod.ts";
 import type { Coordination } from "./coordination.ts";
 import { disclosed } from "./disclosure.ts";
 import type { LazyRoles } from "./lazy_roles.ts";
-import { parseTxRequest } from "./protocol/mod.ts";
+import type { TxReply, TxRequest } from "./protocol/mod.ts";
 
 interface Dependencies {
   readonly clock: Clock;
@@ -20,10 +20,9 @@ interface Dependencies {
  */
 export function serveClient(
   { clock, roles, coordination }: Dependencies,
-  body: Json,
+  request: TxRequest,
   { principal, rights, deadline, traceparent }: ServedCall,
-): Promise<Json> {
-  const request = parseTxRequest(body);
+): Promise<TxReply<TxRequest>> {
   if (request.op === "stage") {
     const { tx, effects } = request;
     checkNotCron({ op: "commit", effects });
@@ -41,5 +40,5 @@ export function serveClient(
       if (!mayAbortAsOperator) throw error;
       return coordination.send({ request, isOperator: true }, timeoutMs);
     },
-  ).then((reply) => disclosed(request.op, reply, { principal, rights }));
+  ).then((reply) => disclosed(request.op, reply as TxReply<TxRequest>, { principal, rights }));
 }

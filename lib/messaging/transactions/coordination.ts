@@ -16,7 +16,7 @@ import { isTraceparent } from "../../base/rpc/mod.ts";
 import { heldError } from "../../cluster/state/mod.ts";
 import { TRANSACTION_TABLE } from "./coordinator/mod.ts";
 import type { TransactionDependencies, TransactionSettings } from "./dependencies.ts";
-import { MASTER_SERVICE, type MasterEnvelope, notMaster } from "./envelopes.ts";
+import { type MasterEnvelope, notMaster, TX_MASTER } from "./envelopes.ts";
 import type { LocalRequests } from "./local_requests.ts";
 import type { Members } from "./members.ts";
 import { RECOVERY_MS, tailOf } from "./protocol/mod.ts";
@@ -63,7 +63,7 @@ export class Coordination {
     consensus.onChange.subscribe(({ leader = node.id }) => {
       // When another node becomes the master, local requests fail at once, as remote calls do. They
       // are then retried there, instead of waiting for this node's log writes.
-      if (leader !== node.id) this.#shared.local.abandon(MASTER_SERVICE, notMaster);
+      if (leader !== node.id) this.#shared.local.abandon(TX_MASTER.name, notMaster);
     });
     // A new master may not yet have applied the log entries that show that transactions are in use,
     // so it checks again as it applies more.
@@ -111,12 +111,14 @@ export class Coordination {
   send(envelope: MasterEnvelope, timeoutMs: Millis): Promise<Json> {
     const { clock } = this.#node.ports;
     const giveUpAt = clock.now() + timeoutMs;
-    const body = envelope as unknown as Json;
     const { leaderCalls, log } = this.#below.state;
     const send = (leftMs: Millis) =>
       this.#master.current !== undefined && FREQUENT_OPS.has(envelope.request.op)
-        ? this.#shared.local.replyOf(MASTER_SERVICE, this.serve(envelope), leftMs)
-        : leaderCalls.call(MASTER_SERVICE, body, leftMs, undefined, true);
+        ? this.#shared.local.replyOf(TX_MASTER.name, this.serve(envelope), leftMs)
+        : TX_MASTER.call(
+          envelope,
+          (service, body) => leaderCalls.call(service, body, leftMs, undefined, true),
+        );
     return retry(
       clock,
       () => log?.window.run(send, giveUpAt - clock.now()) ?? send(giveUpAt - clock.now()),

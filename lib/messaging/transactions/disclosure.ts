@@ -1,7 +1,6 @@
-import type { Json } from "../../base/core/mod.ts";
 import { withoutHint } from "../queues/mod.ts";
 import type { ServedCall } from "../../base/rpc/mod.ts";
-import type { TxDetails, TxOutcome, TxRequest } from "./protocol/mod.ts";
+import type { TxDetails, TxOutcome, TxReply, TxRequest } from "./protocol/mod.ts";
 
 /** The statuses of a branch that quote no error. */
 const PLAIN_STATUSES = ["finished", "prepared", "not seen prepared", "committed"];
@@ -14,9 +13,9 @@ const HIDDEN = "the details need the right operate";
  */
 export function disclosed(
   op: TxRequest["op"],
-  reply: Json,
+  reply: TxReply<TxRequest>,
   { principal, rights }: Pick<ServedCall, "principal" | "rights">,
-): Json {
+): TxReply<TxRequest> {
   if (principal === undefined) return reply;
   const { reason, owner, branches } = reply as Partial<TxOutcome> & Partial<TxDetails>;
   const changes: Partial<TxDetails> = {};
@@ -30,5 +29,5 @@ export function disclosed(
   } else if (reason && !rights?.allows({ action: "see" })) {
     changes.reason = { ...reason, message: withoutHint(reason) };
   } else return reply;
-  return { ...reply as object, ...changes } as Json;
+  return { ...reply as TxDetails, ...changes };
 }

@@ -3,8 +3,10 @@ import {
   isId,
   isJsonObject,
   type Json,
+  type Millis,
   type Need,
   NO_NEEDS,
+  type NodeId,
   OPERATE_NEEDS,
 } from "../../base/core/mod.ts";
 import {
@@ -12,32 +14,39 @@ import {
   expect,
   integer,
   needsOfOperation,
+  nullable,
   object,
   oneOf,
+  reply,
+  type ReplyIn,
+  type RequestIn,
+  requestsOf,
+  type Shape,
+  shape,
+  type SingleService,
+  singleService,
   string,
+  type TableService,
+  tableService,
   tagged,
+  type TypeOf,
 } from "../../base/core/shapes/mod.ts";
-import { batch, JOB_MARKER_MS, shortId as name } from "../queues/protocol/mod.ts";
+import { batch, JOB_MARKER_MS, type JobMarker, shortId as name } from "../queues/protocol/mod.ts";
 import { RECOVER_SERVICE } from "../../base/rpc/mod.ts";
+import type { Enlistment, FinishResult, Verdict } from "./coordinator/mod.ts";
 import {
-  type HostRequest,
-  MEMBER_SERVICE,
-  type MemberRequest,
-  type StoreReport,
-} from "./members.ts";
-import {
+  type Decision,
   isJobId,
   isResourceName,
   isStoreName,
   isTransactionId,
   parseGid,
-  parseTxRequest,
+  type PreparedBranch,
+  type StagedEffects,
+  TRANSACTIONS,
   TX_OPERATIONS,
   type TxRequest,
 } from "./protocol/mod.ts";
-
-/** The system service that takes a {@linkcode MasterEnvelope}. */
-export const MASTER_SERVICE = "muster.tx-master";
 
 /**
  * Starts the idempotency id of a queued job, whose next attempt thereby aborts one that was left
@@ -61,83 +70,163 @@ export interface MasterEnvelope extends TxCaller {
   readonly request: TxRequest | HostRequest;
 }
 
+/** The reply to `enlist`: the participant that has the service, which may be an earlier one. */
+export interface Enlisted extends Pick<Enlistment, "node" | "nonce"> {
+  /** Its number. */
+  readonly participant: number;
+  /** The time left until the transaction times out. */
+  readonly leftMs: Millis;
+}
+
 const gid = expect("a branch id", (value) => parseGid(value) !== undefined);
-const resource = expect("a resource name", (value) => value === null || isResourceName(value));
+const resource = expect("a resource name", isResourceName);
 const decision = oneOf("commit", "abort");
-const services = batch(name);
+const services: Shape<readonly string[]> = batch(name);
 const job = expect("a job id", isJobId);
-const jobsIn = object({ resource, jobs: batch(job) });
+const standIn: Shape<string | undefined> = name;
+const participant: Shape<Enlistment | undefined> = object({
+  node: expect<NodeId>("a node id", isId),
+  services,
+  nonce: name,
+  isLocal: boolean,
+});
+// `detail` says why a node could not end the session, and what an operator can do.
+const lingering = object({ gid, detail: string });
 const STORE_REPORT = {
   store: expect("a store name", isStoreName),
   // Anybody may have prepared something under a similar name, which must not stop the recovery.
   prepared: batch(string),
+  // Those that are still at work, and hold locks.
   open: batch(string),
+  // Those that the worker has finished since its last report.
   finished: batch(string),
 };
 const storeReport = object(STORE_REPORT);
+const jobsCommitted = { request: object({ resource, jobs: batch(job) }), reply: reply<string[]>() };
+const jobsFingerprint = { request: object({ resource }), reply: reply<string>() };
 
-const HOST_REQUESTS = {
-  enlist: object({ id: expect("a transaction id", isTransactionId), secret: name, service: name }, {
-    participant: object({
-      node: expect("a node id", isId),
-      services,
-      nonce: name,
-      isLocal: boolean,
+/** What a member asks of the master on its own behalf. */
+const HOST_OPERATIONS = {
+  /** Finds the participant that has a service, and enlists this one if there is none. */
+  enlist: {
+    request: object(
+      { id: expect<string>("a transaction id", isTransactionId), secret: name, service: name },
+      { participant },
+    ),
+    reply: reply<Enlisted | null>(),
+  },
+  /** Asks what to do with branches. Only `isPrepared` ones are recorded as in doubt. */
+  judge: {
+    request: object({
+      branches: batch(object({ gid, resource: nullable(resource) })),
+      isPrepared: boolean,
     }),
-  }),
-  judge: object({ branches: batch(object({ gid, resource })), isPrepared: boolean }),
-  confirm: object({ gid, services }),
-  recover: object({ program: name, ...STORE_REPORT }),
-  lingering: object({ resource, sessions: batch(object({ gid, detail: string })) }),
-  "jobs-committed": jobsIn,
-  "jobs-fingerprint": object({ resource }),
-  obsolete: object({ gids: batch(string) }),
+    reply: reply<Verdict[]>(),
+  },
+  /** A participant of those services has finished a branch of its own hooks. */
+  confirm: { request: object({ gid, services }), reply: reply<null>() },
+  /** Asks which branches a worker of that program should commit and abort in its store. */
+  recover: {
+    request: object({ program: name, ...STORE_REPORT }),
+    reply: reply<Record<Decision | "keep", string[]>>(),
+  },
+  /** Replaces the list of a resource's sessions that outlive their aborted transactions. */
+  lingering: { request: object({ resource, sessions: batch(lingering) }), reply: reply<null>() },
+  /** Asks which one-phase jobs have committed in a resource that this member lacks. */
+  "jobs-committed": jobsCommitted,
+  /** Asks for the fingerprint of such a resource. */
+  "jobs-fingerprint": jobsFingerprint,
+  /** Asks which of these markers may be deleted. */
+  obsolete: { request: object({ gids: batch(string) }), reply: reply<string[]>() },
 };
-const hostRequest = tagged("op", HOST_REQUESTS);
 
-function isHostRequest(value: unknown): value is HostRequest {
-  return isJsonObject(value) && Object.keys(HOST_REQUESTS).includes(value["op"] as string);
-}
+/** What the master asks of a member that hosts a participant or has a resource. */
+const MEMBER_OPERATIONS = {
+  prepare: { request: object({ gid }), reply: reply<PreparedBranch[]>() },
+  /** Takes the place of `prepare` for a branch of job operations, and returns those. */
+  staged: { request: object({ gid }), reply: reply<StagedEffects[]>() },
+  /** Any local participant of `service`, or worker of `program`, may stand in for a lost one. */
+  tell: {
+    request: object({ gid, decision }, { service: standIn, program: standIn }),
+    reply: reply<void>(),
+  },
+  verify: { request: object({ gid, resource }), reply: reply<void>() },
+  committed: { request: object({ gid, resource }), reply: reply<string[]>() },
+  finish: { request: object({ gid, resource, decision }), reply: reply<FinishResult>() },
+  "jobs-fingerprint": jobsFingerprint,
+  // These are the methods of `JobDatabase`.
+  "jobs-committed": jobsCommitted,
+  "jobs-recover": jobsCommitted,
+  "jobs-fence": {
+    request: object({ resource, job, token: name }),
+    reply: reply<JobMarker | null>(),
+  },
+  "jobs-prune": {
+    request: object({ resource, epochs: batch(job), ageMs: integer(JOB_MARKER_MS) }),
+    reply: reply<boolean>(),
+  },
+};
 
-const envelope = object({
-  request: (value, field) =>
-    isHostRequest(value) ? hostRequest(value, field) : parseTxRequest(value),
-}, { principal: name, isOperator: boolean, traceparent: name });
+/** The name of an operation that a member asks of the master. */
+export type HostOp = keyof typeof HOST_OPERATIONS;
+/** A member's own request to the master. */
+export type HostRequest = RequestIn<typeof HOST_OPERATIONS>;
+/** Sends such a request to the master, and repeats it across failovers. */
+export type AskMaster = <Op extends HostOp>(
+  request: HostRequest & { op: Op },
+) => Promise<ReplyIn<typeof HOST_OPERATIONS[Op]>>;
 
-const memberRequest = tagged("op", {
-  prepare: object({ gid }),
-  staged: object({ gid }),
-  tell: object({ gid, decision }, { service: name, program: name }),
-  verify: object({ gid, resource }),
-  committed: object({ gid, resource }),
-  finish: object({ gid, resource, decision }),
-  "jobs-committed": jobsIn,
-  "jobs-fingerprint": object({ resource }),
-  "jobs-recover": jobsIn,
-  "jobs-fence": object({ resource, job, token: name }),
-  "jobs-prune": object({ resource, epochs: batch(job), ageMs: integer(JOB_MARKER_MS) }),
+/** The name of an operation that the master asks of a member. */
+export type MemberOp = keyof typeof MEMBER_OPERATIONS;
+/** The master's request to a member. */
+export type MemberRequest = RequestIn<typeof MEMBER_OPERATIONS>;
+/** The member's reply. */
+export type MemberReply<Op extends MemberOp = MemberOp> = ReplyIn<typeof MEMBER_OPERATIONS[Op]>;
+
+/** What a worker has found in a store that the workers on other members share. */
+export type StoreReport = TypeOf<typeof storeReport>;
+/** A database session that a node could not end. */
+export type Lingering = TypeOf<typeof lingering>;
+
+const hostRequest = tagged("op", requestsOf(HOST_OPERATIONS));
+const anyRequest = shape<TxRequest | HostRequest>({}, (value, field) => {
+  if (isHostRequest(value)) hostRequest(value, field);
+  else TRANSACTIONS.parse(value);
 });
 
-/** Validates what a member sends to the master. */
-export function parseMasterEnvelope(body: Json): MasterEnvelope {
-  envelope(body, MASTER_SERVICE);
-  return body as unknown as MasterEnvelope;
-}
+/** The system service that takes the requests of members, and of their clients, at the master. */
+export const TX_MASTER: SingleService<MasterEnvelope, Json> = singleService<MasterEnvelope, Json>(
+  "muster.tx-master",
+  { from: "member" },
+  {
+    request: object({ request: anyRequest }, {
+      principal: name,
+      isOperator: boolean,
+      traceparent: name,
+    }),
+    reply: reply(),
+    rights: [{ description: "those of the request", needs: needsOfEnvelope }],
+  },
+);
 
-/** Validates what the master sends to a member. */
-export function parseMemberRequest(body: Json): MemberRequest {
-  memberRequest(body, MEMBER_SERVICE);
-  return body as MemberRequest;
-}
+/** The system service that takes a {@linkcode MemberRequest}. */
+export const TX_MEMBER: TableService<typeof MEMBER_OPERATIONS> = tableService(
+  "muster.tx-member",
+  { from: "voter" },
+  MEMBER_OPERATIONS,
+);
 
 /** Validates what a worker reports of its store. */
-export function parseStoreReport(body: Json): StoreReport {
+export function parseStoreReport(body: unknown): StoreReport {
   storeReport(body, RECOVER_SERVICE);
-  return body as unknown as StoreReport;
+  return body as StoreReport;
 }
 
-/** The rights that a request takes in a secured cluster. */
-export function needsOfTxRequest({ request, isOperator }: MasterEnvelope): readonly Need[] {
+function isHostRequest(value: unknown): value is HostRequest {
+  return isJsonObject(value) && Object.keys(HOST_OPERATIONS).includes(value["op"] as string);
+}
+
+function needsOfEnvelope({ request, isOperator }: MasterEnvelope): readonly Need[] {
   if (isHostRequest(request)) return NO_NEEDS;
   if (request.op === "abort" && isOperator) return OPERATE_NEEDS;
   return needsOfOperation(TX_OPERATIONS[request.op], request);

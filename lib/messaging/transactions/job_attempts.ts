@@ -13,7 +13,7 @@ import { attemptId } from "./attempt_ids.ts";
 import { batched } from "./batched.ts";
 import type { BranchHost } from "./branch_host.ts";
 import { HostedBranch, SLOT_GRACE_MS } from "./hosted_branch.ts";
-import type { HostRequest } from "./members.ts";
+import type { HostRequest } from "./envelopes.ts";
 import { branchId, isOtherDatabase, tailOf } from "./protocol/mod.ts";
 
 const ENCODER = new TextEncoder();

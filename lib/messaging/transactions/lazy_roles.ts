@@ -5,10 +5,9 @@ import { type TransactionHost, travelled } from "../../base/rpc/mod.ts";
 import type { JobDatabase } from "../queues/protocol/mod.ts";
 import type { Coordination } from "./coordination.ts";
 import type { TransactionDependencies } from "./dependencies.ts";
-import { MASTER_SERVICE } from "./envelopes.ts";
+import { type AskMaster, type MemberRequest, TX_MASTER } from "./envelopes.ts";
 import type { LocalRequests } from "./local_requests.ts";
-import type { AskMaster, MemberRequest } from "./members.ts";
-import { parseTxRequest, TX_SERVICE, TX_STEP_MS } from "./protocol/mod.ts";
+import { TRANSACTIONS, TX_STEP_MS } from "./protocol/mod.ts";
 import type { ResourceKeeper } from "./resource_keeper.ts";
 import type * as Roles from "./roles.ts";
 
@@ -116,7 +115,7 @@ export class LazyRoles {
       const early = master && code.enlistEarly(master, request);
       if (early === undefined) return undefined;
       // If this node stops being the master before the entry is logged, the next one is asked.
-      const stored = local.replyOf(MASTER_SERVICE, early.stored, TX_STEP_MS).catch(() =>
+      const stored = local.replyOf(TX_MASTER.name, early.stored, TX_STEP_MS).catch(() =>
         askMaster(request)
       );
       return { ...early, stored: stored as typeof early.stored };
@@ -130,7 +129,7 @@ export class LazyRoles {
       ask: async (given, timeoutMs, traceparent) => {
         // The request comes from user code, so it is copied through JSON and validated here. If
         // this node is the master, nothing validates it later.
-        const request = parseTxRequest(travelled("The body for", TX_SERVICE, given));
+        const request = TRANSACTIONS.parse(travelled("The body for", TRANSACTIONS.name, given));
         return await coordination().sendTraced({ request }, timeoutMs, traceparent);
       },
       call: (service, body, options) => services.call(service, body, options),

@@ -18,9 +18,9 @@ import {
   type TxRecord,
 } from "./coordinator/mod.ts";
 import { DeferredRecords } from "./deferred_records.ts";
-import { notMaster } from "./envelopes.ts";
+import { type Lingering, notMaster } from "./envelopes.ts";
 import { GroupCommit } from "./group_commit.ts";
-import { CONFIRMED, type Lingering, lossIn, type Members } from "./members.ts";
+import { CONFIRMED, lossIn, type Members } from "./members.ts";
 import {
   branchId,
   checkOperations,
@@ -292,7 +292,7 @@ export class Master {
       branches.map(({ gid, resource }) =>
         resource === null
           ? []
-          : members.askFinisher<string[]>({ op: "committed", gid, resource }).catch(() => [])
+          : members.askFinisher({ op: "committed", gid, resource }).catch(() => [])
       ),
     );
     if (prepared.every(Boolean) || markers.flat().length > 0) {
@@ -310,8 +310,8 @@ export class Master {
         for (const effects of staged) checkNotCron({ op: "commit", effects });
         return this.input({ type: "staged", id, participant, staged });
       }
-      const vote: unknown = await members.ask(node, { op: "prepare", gid });
-      this.input({ type: "voted", id, participant, branches: vote as PreparedBranch[] });
+      const branches = await members.ask(node, { op: "prepare", gid });
+      this.input({ type: "voted", id, participant, branches });
     } catch (error) {
       const who = `"${service}" on ${members.nameOf(node)}`;
       this.#refuse(id, "VOTED_NO", `${who} did not prepare: ${messageOf(error)}`);

@@ -2,9 +2,9 @@ import { ClusterError } from "../../base/core/mod.ts";
 import { withoutHint } from "../queues/mod.ts";
 import { errorOf } from "../../cluster/state/access/mod.ts";
 import { decisionOf, type Enlistment, transition, type TxRecord } from "./coordinator/mod.ts";
-import { JOB_ID_PREFIX, type TxCaller } from "./envelopes.ts";
+import { type Enlisted, type HostRequest, JOB_ID_PREFIX, type TxCaller } from "./envelopes.ts";
 import type { Master } from "./master.ts";
-import { CONFIRMED, type EarlyEnlistment, type Enlisted, type HostRequest } from "./members.ts";
+import { CONFIRMED, type EarlyEnlistment } from "./members.ts";
 import {
   isAttempt,
   KEPT_TRANSACTIONS,

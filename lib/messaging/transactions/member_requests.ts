@@ -5,7 +5,7 @@
  */
 import { ClusterError, messageOf } from "../../base/core/mod.ts";
 import type { LazyRoles } from "./lazy_roles.ts";
-import type { MemberRequest } from "./members.ts";
+import type { MemberReply, MemberRequest } from "./envelopes.ts";
 import { parseGid, possibleGids } from "./protocol/mod.ts";
 import type { ResourceKeeper } from "./resource_keeper.ts";
 
@@ -21,7 +21,7 @@ interface Dependencies {
 export async function serveAsMember(
   { roles, keepers }: Dependencies,
   request: MemberRequest,
-): Promise<unknown> {
+): Promise<MemberReply> {
   const { host, finishers } = roles.loaded ?? await roles.load();
   if (request.op === "prepare") {
     return await host.prepare(request.gid).catch((cause) => {

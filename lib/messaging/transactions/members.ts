@@ -1,7 +1,6 @@
 import {
   type Clock,
   ClusterError,
-  type Json,
   messageOf,
   type Millis,
   type NodeId,
@@ -12,6 +11,14 @@ import type { JobDatabase } from "../queues/protocol/mod.ts";
 import type { MemberCalls } from "../../base/rpc/mod.ts";
 import type { Enlistment, FinishResult } from "./coordinator/mod.ts";
 import {
+  type Enlisted,
+  type HostRequest,
+  type MemberOp,
+  type MemberReply,
+  type MemberRequest,
+  TX_MEMBER,
+} from "./envelopes.ts";
+import {
   type Decision,
   HEDGE_MS,
   type PreparedBranch,
@@ -20,8 +27,6 @@ import {
   TX_STEP_MS,
 } from "./protocol/mod.ts";
 
-/** The system service that takes a {@linkcode MemberRequest}. */
-export const MEMBER_SERVICE = "muster.tx-member";
 /** The tag that lists the resources whose branches a member can finish. */
 export const RESOURCES_TAG: string = `${RESERVED_TAG_PREFIX}resources`;
 
@@ -32,87 +37,6 @@ export const CONFIRMED: FinishResult = { status: "done", detail: "confirmed" };
 export function lossIn(error: unknown): FinishResult | undefined {
   if (ClusterError.from(error).code !== "TX_UNKNOWN") return undefined;
   return { status: "missing", detail: messageOf(error) };
-}
-
-/** What the master asks of a member that hosts a participant or has a resource. */
-export type MemberRequest =
-  | { op: "prepare"; gid: string }
-  /** Takes the place of `prepare` for a branch of job operations, and returns those. */
-  | { op: "staged"; gid: string }
-  | { op: "tell"; gid: string; decision: Decision } & StandIn
-  | { op: "verify" | "committed"; gid: string; resource: string }
-  | { op: "finish"; gid: string; resource: string; decision: Decision }
-  | { op: "jobs-fingerprint"; resource: string }
-  | JobRequest;
-
-/** Who may finish the branch of a lost participant. */
-export interface StandIn {
-  /** Any local participant of this service. */
-  readonly service?: string | undefined;
-  /** Any worker of this program. */
-  readonly program?: string | undefined;
-}
-
-/** A method of `JobDatabase`, for a member that has the resource. */
-export type JobRequest =
-  & { resource: string }
-  & (
-    | { op: "jobs-committed" | "jobs-recover"; jobs: string[] }
-    | { op: "jobs-fence"; job: string; token: string }
-    | { op: "jobs-prune"; epochs: string[]; ageMs: Millis }
-  );
-
-/** What a member asks of the master on its own behalf. */
-export type HostRequest =
-  /** Finds the participant that has a service, and enlists this one if there is none. */
-  | {
-    op: "enlist";
-    id: string;
-    secret: string;
-    service: string;
-    participant: Enlistment | undefined;
-  }
-  /** Asks what to do with branches. Only `isPrepared` ones are recorded as in doubt. */
-  | { op: "judge"; branches: PreparedBranch[]; isPrepared: boolean }
-  /** A participant of those services has finished a branch of its own hooks. */
-  | { op: "confirm"; gid: string; services: readonly string[] }
-  /** Asks which branches a worker of that program should commit and abort in its store. */
-  | { op: "recover"; program: string } & StoreReport
-  /** Replaces the list of a resource's sessions that outlive their aborted transactions. */
-  | { op: "lingering"; resource: string; sessions: Lingering[] }
-  /** Asks which one-phase jobs have committed in a resource that this member lacks. */
-  | { op: "jobs-committed"; resource: string; jobs: string[] }
-  /** Asks for the fingerprint of such a resource. */
-  | { op: "jobs-fingerprint"; resource: string }
-  /** Asks which of these markers may be deleted. */
-  | { op: "obsolete"; gids: string[] };
-
-/** What a worker has found in a store that the workers on other members share. */
-export interface StoreReport {
-  /** The store's name, as in the votes. */
-  readonly store: string;
-  /** The branches that are prepared there. */
-  readonly prepared: readonly string[];
-  /** The branches that are still at work there, and hold locks. */
-  readonly open: readonly string[];
-  /** The branches that it has finished since its last report. */
-  readonly finished: readonly string[];
-}
-
-/** A database session that a node could not end. */
-export interface Lingering {
-  /** Its branch. */
-  readonly gid: string;
-  /** Why, and what an operator can do. */
-  readonly detail: string;
-}
-
-/** The reply to `enlist`: the participant that has the service, which may be an earlier one. */
-export interface Enlisted extends Pick<Enlistment, "node" | "nonce"> {
-  /** Its number. */
-  readonly participant: number;
-  /** The time left until the transaction times out. */
-  readonly leftMs: Millis;
 }
 
 /** An enlistment that is still being logged. */
@@ -127,9 +51,6 @@ export interface EarlyEnlistment {
 export type EnlistEarly = (
   request: Extract<HostRequest, { op: "enlist" }>,
 ) => EarlyEnlistment | undefined;
-
-/** Sends a request to the master, and repeats it across failovers. */
-export type AskMaster = <Reply>(request: HostRequest) => Promise<Reply>;
 
 /** The members, as the master uses them in transactions. */
 export class Members {
@@ -170,32 +91,40 @@ export class Members {
   }
 
   /** Sends a request to a member. */
-  ask(node: NodeId, request: MemberRequest, timeoutMs: Millis = TX_STEP_MS): Promise<Json> {
-    return this.#rpc.call(node, { service: MEMBER_SERVICE, body: request as Json, timeoutMs });
+  ask<Op extends MemberOp>(
+    node: NodeId,
+    request: MemberRequest & { op: Op },
+    timeoutMs: Millis = TX_STEP_MS,
+  ): Promise<MemberReply<Op>> {
+    return TX_MEMBER.call(
+      request,
+      (service, body) => this.#rpc.call(node, { service, body, timeoutMs }),
+    );
   }
 
   /**
    * Asks the members that have a resource in turn, until a reply `isFinal`. A slow one is not
    * awaited alone, since it may have lost its link to the database. Every request may be repeated.
    */
-  async askFinisher<Reply>(
-    request: Extract<MemberRequest, { resource: string }>,
-    isFinal: (reply: Reply) => boolean = () => true,
-  ): Promise<Reply> {
+  async askFinisher<Op extends MemberOp>(
+    request: Extract<MemberRequest, { resource: string }> & { op: Op },
+    isFinal: (reply: MemberReply<Op>) => boolean = () => true,
+  ): Promise<MemberReply<Op>> {
+    type Reply = MemberReply<Op>;
     const { resource } = request;
     const nodes = this.#candidates(resource);
     if (nodes.length === 1) {
       const node = nodes[0] as NodeId;
-      return await this.ask(node, request).catch((error) => {
+      return await this.ask<Op>(node, request).catch((error) => {
         throw new ClusterError("UNAVAILABLE", this.#failureOn(node, error));
-      }) as Reply;
+      });
     }
     const replies: Reply[] = [];
     const failures: string[] = [];
     const final = Promise.withResolvers<{ node: NodeId; reply: Reply }>();
     const attempts: Promise<void>[] = [];
     for (const node of nodes) {
-      const attempt = (this.ask(node, request) as Promise<Reply>).then((reply) => {
+      const attempt = this.ask<Op>(node, request).then((reply) => {
         if (isFinal(reply)) final.resolve({ node, reply });
         else replies.push(reply);
       }, (error) => void failures.push(this.#failureOn(node, error)));
@@ -242,7 +171,7 @@ export class Members {
   ): Promise<FinishResult> {
     if (resource !== null) {
       const request = { op: "finish", gid, resource, decision } as const;
-      return await this.askFinisher<FinishResult>(request, ({ status }) => status !== "missing");
+      return await this.askFinisher(request, ({ status }) => status !== "missing");
     }
     if (participant === undefined) return { status: "retry", detail: "its participant is down" };
     const service = participant.isLocal ? participant.services[0] : undefined;

@@ -6,8 +6,9 @@
  */
 import type { ClusterError } from "../../base/core/mod.ts";
 import { decisionOf, type TxRecord, type Verdict } from "./coordinator/mod.ts";
+import type { StoreReport } from "./envelopes.ts";
 import type { Master } from "./master.ts";
-import { CONFIRMED, type StoreReport } from "./members.ts";
+import { CONFIRMED } from "./members.ts";
 import {
   type Decision,
   parseGid,

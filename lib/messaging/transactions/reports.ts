@@ -1,7 +1,7 @@
 import { fitPage, formatAge, type Metric } from "../../base/core/mod.ts";
 import { finished, type TxRecord } from "./coordinator/mod.ts";
 import { type Master, needsOperator } from "./master.ts";
-import type { Lingering } from "./members.ts";
+import type { Lingering } from "./envelopes.ts";
 import {
   branchId,
   LINGERING_MS,
@@ -95,7 +95,7 @@ export async function evidenceOf(
   await Promise.all(Array.from(resources, async (resource) => {
     try {
       const request = { op: "committed", gid: branchId(id, 0), resource } as const;
-      const gids = await members.askFinisher<string[]>(request);
+      const gids = await members.askFinisher(request);
       evidence.committed.push(...gids.map((gid) => ({ gid, resource })));
     } catch {
       evidence.unread.push(resource);

@@ -8,8 +8,8 @@ import {
 import type { NodeContext } from "../../base/part/mod.ts";
 import type { JobMarker } from "../queues/protocol/mod.ts";
 import { batched } from "./batched.ts";
-import type { FinishResult, Verdict } from "./coordinator/mod.ts";
-import type { AskMaster } from "./members.ts";
+import type { FinishResult } from "./coordinator/mod.ts";
+import type { AskMaster } from "./envelopes.ts";
 import {
   BUSY_RECOVERY_MS,
   type Decision,
@@ -204,7 +204,7 @@ export class ResourceKeeper {
     const gids = [...new Set(listed)].filter(parseGid);
     while (gids.length > 0) {
       const branches = gids.splice(0, TX_BATCH).map((gid) => ({ gid, resource: this.#name }));
-      const verdicts = await askMaster<Verdict[]>({ op: "judge", branches, isPrepared });
+      const verdicts = await askMaster({ op: "judge", branches, isPrepared });
       await Promise.all(branches.map(async ({ gid }, index) => {
         const verdict = verdicts[index];
         if (verdict !== "commit" && verdict !== "abort") return;
@@ -218,7 +218,7 @@ export class ResourceKeeper {
     for (let after = "";;) {
       const gids = await this.resource.markers(after, OUTCOME_MS);
       if (gids.length === 0) return;
-      const obsolete = await askMaster<string[]>({ op: "obsolete", gids });
+      const obsolete = await askMaster({ op: "obsolete", gids });
       if (obsolete.length > 0) await this.resource.deleteMarkers(obsolete);
       after = gids.at(-1) as string;
     }

@@ -1,4 +1,4 @@
-import { ClusterError, isMetadataInBounds, type Json, type Metric } from "../../base/core/mod.ts";
+import { ClusterError, isMetadataInBounds, type Metric } from "../../base/core/mod.ts";
 import type { NodeContext, Part } from "../../base/part/mod.ts";
 import type { TransactJob } from "../queues/mod.ts";
 import type { JobDatabase } from "../queues/protocol/mod.ts";
@@ -20,24 +20,25 @@ import { serveClient } from "./client_requests.ts";
 import { Coordination } from "./coordination.ts";
 import type { TransactionDependencies, TransactionSettings } from "./dependencies.ts";
 import {
+  type AskMaster,
   JOB_ID_PREFIX,
-  MASTER_SERVICE,
-  needsOfTxRequest,
-  parseMasterEnvelope,
-  parseMemberRequest,
+  type MemberReply,
+  type MemberRequest,
+  TX_MASTER,
+  TX_MEMBER,
 } from "./envelopes.ts";
 import { LazyRoles } from "./lazy_roles.ts";
 import { offerHandler } from "./local_participants.ts";
 import { LocalRequests } from "./local_requests.ts";
 import { serveAsMember } from "./member_requests.ts";
+import { Members, RESOURCES_TAG } from "./members.ts";
 import {
-  type AskMaster,
-  MEMBER_SERVICE,
-  type MemberRequest,
-  Members,
-  RESOURCES_TAG,
-} from "./members.ts";
-import { parseTxRequest, TX_SERVICE, TX_STEP_MS, TX_TIMEOUT_MAX_MS } from "./protocol/mod.ts";
+  TRANSACTIONS,
+  TX_STEP_MS,
+  TX_TIMEOUT_MAX_MS,
+  type TxReply,
+  type TxRequest,
+} from "./protocol/mod.ts";
 import { ResourceKeeper } from "./resource_keeper.ts";
 
 /** Distributed transactions on one node. It loads their code and sets timers only on first use. */
@@ -71,24 +72,13 @@ export class Transactions implements Part, TransactionAccess {
       call: (member, request) => {
         if (member !== node.id) return rpc.client.call(member, request);
         const reply = this.#serveAsMember(request.body as MemberRequest);
-        return this.#local.replyOf(MEMBER_SERVICE, reply, request.timeoutMs ?? TX_STEP_MS);
+        return this.#local.replyOf(TX_MEMBER.name, reply, request.timeoutMs ?? TX_STEP_MS);
       },
     }, node.ports.clock);
     this.services = {
-      [TX_SERVICE]: {
-        from: "anyone",
-        needs: (body) => needsOfTxRequest({ request: parseTxRequest(body) }),
-        serve: (body, call) => this.#serveClient(body, call),
-      },
-      [MASTER_SERVICE]: {
-        from: "member",
-        needs: (body) => needsOfTxRequest(parseMasterEnvelope(body)),
-        serve: (body) => this.#coordination.serve(parseMasterEnvelope(body)),
-      },
-      [MEMBER_SERVICE]: {
-        from: "voter",
-        serve: (body) => this.#serveAsMember(parseMemberRequest(body)) as Promise<Json>,
-      },
+      ...TRANSACTIONS.offer((request, call: ServedCall) => this.#serveClient(request, call)),
+      ...TX_MASTER.offer((envelope) => this.#coordination.serve(envelope)),
+      ...TX_MEMBER.offer((request) => this.#serveAsMember(request)),
     };
     this.#roles = new LazyRoles(node, below, {
       local: this.#local,
@@ -215,12 +205,16 @@ export class Transactions implements Part, TransactionAccess {
     yield* this.#coordination.metrics();
   }
 
-  #serveClient(body: Json, call: ServedCall): Promise<Json> {
+  #serveClient(request: TxRequest, call: ServedCall): Promise<TxReply<TxRequest>> {
     const { clock } = this.#node.ports;
-    return serveClient({ clock, roles: this.#roles, coordination: this.#coordination }, body, call);
+    return serveClient(
+      { clock, roles: this.#roles, coordination: this.#coordination },
+      request,
+      call,
+    );
   }
 
-  #serveAsMember(request: MemberRequest): Promise<unknown> {
+  #serveAsMember(request: MemberRequest): Promise<MemberReply> {
     return serveAsMember({ roles: this.#roles, keepers: () => this.#keepers }, request);
   }
 }

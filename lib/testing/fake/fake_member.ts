@@ -9,7 +9,11 @@ import {
 } from "../../base/core/mod.ts";
 import { checkName } from "../../messaging/pubsub/fanout/mod.ts";
 import { type ChildJob, inMicrotask } from "../../messaging/queues/client/mod.ts";
-import { QUEUE_SERVICE, type QueueRequest } from "../../messaging/queues/protocol/mod.ts";
+import {
+  parseQueueRequest,
+  QUEUE_SERVICE,
+  type QueueRequest,
+} from "../../messaging/queues/protocol/mod.ts";
 import { isClusterService, PUBLISH_SERVICE } from "../../base/rpc/mod.ts";
 import { PROBE_SERVICE } from "../../cluster/state/access/mod.ts";
 import { PROTOCOL, welcomeMessage } from "../../base/transport/mod.ts";
@@ -65,7 +69,7 @@ export class FakeMember {
   async call(service: string, body: Json): Promise<Json> {
     if (service === PROBE_SERVICE) return null;
     if (service === PUBLISH_SERVICE) return this.#publish(body);
-    if (service === QUEUE_SERVICE) return this.#enqueue(body as unknown as QueueRequest);
+    if (service === QUEUE_SERVICE) return this.#enqueue(parseQueueRequest(body));
     if (isClusterService(service)) throw this.#unsupported(service);
     this.calls.push({ service, body });
     if (Object.hasOwn(this.#replies, service)) return await outcomeOf(this.#replies, service, body);

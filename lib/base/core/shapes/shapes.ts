@@ -172,6 +172,14 @@ export function either<Value>(
   });
 }
 
+/** That shape with a further rule, which gets a value of it and throws if the rule is broken. */
+export function refined<Value>(check: Shape<Value>, rule: (value: Value) => void): Shape<Value> {
+  return shape({ ...check.schema }, (value, field) => {
+    check(value, field);
+    rule(value as Value);
+  });
+}
+
 /** An object whose other fields depend on the field `tag`. */
 export function tagged<Tag extends string, Kinds>(
   tag: Tag,

@@ -64,7 +64,7 @@ export async function readContexts(machine: UserSettings): Promise<SavedClusters
   }
   const current = (found as JsonObject)["current"];
   return {
-    contexts: contexts as unknown as SavedClusters["contexts"],
+    contexts: contexts as SavedClusters["contexts"],
     ...(typeof current === "string" ? { current } : {}),
   };
 }

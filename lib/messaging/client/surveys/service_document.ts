@@ -5,6 +5,7 @@ import {
   type Millis,
   nearestOf,
   readListing,
+  type Sendable,
 } from "../../../base/core/mod.ts";
 import type { KeyValue } from "../../../cluster/state/access/mod.ts";
 import { askState } from "../state_answers.ts";
@@ -225,9 +226,6 @@ export function membersServing(
 }
 
 /** The members that did not answer, as `--json` prints them. */
-export function silentView({ silent }: MemberAnswers<unknown>): Json {
-  return silent.map(({ member, error }) => ({
-    member: { ...member },
-    error: error.toJSON(),
-  })) as unknown as Json;
+export function silentView({ silent }: MemberAnswers<unknown>): Sendable {
+  return silent.map(({ member, error }) => ({ member, error: error.toJSON() }));
 }

@@ -1,11 +1,4 @@
-import {
-  type Clock,
-  ClusterError,
-  isJsonObject,
-  type Json,
-  Signal,
-  sleep,
-} from "../../../base/core/mod.ts";
+import { type Clock, ClusterError, isJsonObject, Signal, sleep } from "../../../base/core/mod.ts";
 import type { EtcdCalls } from "../../../base/etcd_protocol/mod.ts";
 import {
   type AskOptions,
@@ -121,7 +114,7 @@ export class TableCopy {
       last = outcome;
       const done = [id, ...kept.done.slice(0, REMEMBERED - 1)];
       const chunks = [...state.snapshot()];
-      const value = encodeValue({ done, chunks } as unknown as Json);
+      const value = encodeValue({ done, chunks });
       const { succeeded, header } = await this.#ask(
         "txn",
         {

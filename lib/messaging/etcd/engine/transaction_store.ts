@@ -1,10 +1,4 @@
-import {
-  type Clock,
-  ClusterError,
-  type Json,
-  type Random,
-  randomId,
-} from "../../../base/core/mod.ts";
+import { type Clock, ClusterError, type Random, randomId } from "../../../base/core/mod.ts";
 import { CallerDeadline, errorOf } from "../../../cluster/state/access/mod.ts";
 import {
   CommandError,
@@ -37,14 +31,14 @@ import type { EtcdRequests } from "./requests.ts";
 import { decodeValue, encodeValue } from "./values.ts";
 
 /** The value of the key `tx`. */
-interface Head {
+type Head = {
   readonly epoch: string;
   /**
    * A lower bound of etcd's log index minus its revision. Each revision takes a log entry, so this
    * difference never shrinks, except in a snapshot restore, which starts a new log.
    */
   readonly slack: number | null;
-}
+};
 
 /** Distributed transactions in etcd. */
 export function etcdTransactions(
@@ -93,7 +87,7 @@ class EtcdTransactions implements TransactionStore {
     const before = await this.#status();
     const { kv, revision } = await this.#read(key);
     const after = await this.#status();
-    const head = kv && decodeValue(kv.value) as unknown as Head;
+    const head = kv && decodeValue(kv.value) as Head;
     const isUnbroken = head !== undefined && head.slack !== null && after !== undefined &&
       after.raftIndex - after.header.revision >= head.slack;
     this.epoch = isUnbroken ? head.epoch : randomId(random).toString(36).padStart(8, "0").slice(-8);
@@ -240,7 +234,7 @@ class EtcdTransactions implements TransactionStore {
 
   #put(record: TxRecord): EtcdRequestOp {
     return {
-      requestPut: { key: this.#keyOf(record.id), value: encodeValue(record as unknown as Json) },
+      requestPut: { key: this.#keyOf(record.id), value: encodeValue(record) },
     };
   }
 

@@ -1,5 +1,5 @@
 import type { EtcdEvent, EtcdKeyValue, EtcdLeaseId } from "../../../base/etcd_protocol/mod.ts";
-import { inexactNumberIn, isJsonObject, type Json } from "../../../base/core/mod.ts";
+import { inexactNumberIn, isJsonObject, type Json, type Sendable } from "../../../base/core/mod.ts";
 import {
   entryOf,
   jsonBytes,
@@ -12,7 +12,7 @@ import type { KeyNames } from "./key_names.ts";
 const DECODER = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /** Encodes a value as JSON with sorted members: equal values are equal bytes, and readable. */
-export function encodeValue(value: Json): string {
+export function encodeValue(value: Sendable): string {
   return canonicalText(value);
 }
 

@@ -1,4 +1,3 @@
-import type { Json } from "../../../base/core/mod.ts";
 import type { StepDivergence } from "./step_divergence.ts";
 import { isCausedBy, restoreError, saveError } from "./step_errors.ts";
 import type { StepKeys } from "./step_keys.ts";
@@ -23,7 +22,7 @@ export class StepFailures {
     const after = call.scope.usesOf(call.name).calls;
     if (this.#notes.read(note) === null) {
       const caught: CaughtFailure = { after, error: saveError(error, true) };
-      this.#notes.write(note, caught as unknown as Json);
+      this.#notes.write(note, caught);
     }
     this.#keys.release(call, after);
     call.scope.failed(call, error, note);

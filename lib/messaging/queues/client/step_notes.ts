@@ -1,4 +1,4 @@
-import type { Json } from "../../../base/core/mod.ts";
+import type { Json, Sendable } from "../../../base/core/mod.ts";
 import type { SavedError } from "./step_errors.ts";
 import type { StepCall } from "./step_scope.ts";
 
@@ -53,7 +53,7 @@ export class StepNotes {
     return value;
   }
 
-  write(name: string, value: Json): void {
+  write(name: string, value: Sendable): void {
     this.unsaved.set(name, value);
   }
 

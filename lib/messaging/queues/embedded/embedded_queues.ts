@@ -1,25 +1,20 @@
 import {
   ClusterError,
   isInDoubt,
-  isJsonObject,
-  type Json,
   loadFailure,
   type Millis,
   retry,
   Signal,
 } from "../../../base/core/mod.ts";
 import { MasterRole } from "../../../base/part/mod.ts";
-import type { SystemServices } from "../../../base/rpc/mod.ts";
+import type { ServedCall, SystemServices } from "../../../base/rpc/mod.ts";
 import { Doubt, type LeaderCalls } from "../../../cluster/state/mod.ts";
 import { callerOf } from "../authorization.ts";
 import {
   afterLostAttempt,
-  CLOCK_SERVICE,
   hasWorkflowOptions,
   isUrgent,
   type JobOptions,
-  needsOfQueueRequest,
-  parseQueueRequest,
   type QueueCaller,
   type QueueEngine,
   type QueueInfo,
@@ -33,9 +28,10 @@ import {
 import { type SentJob, type Stamp, WORKFLOWS_GATE } from "../table/mod.ts";
 import type * as MasterCode from "./master.ts";
 import type { EngineContext, MasterTerm } from "./master_term.ts";
+import { CLOCK, QUEUE_MASTER } from "./services.ts";
 
-/** The system service by which members pass queue requests to the master. */
-const MASTER_SERVICE = "muster.queue-master";
+/** Characters of a forwarded principal or trace context: each job stores both. */
+const ORIGIN_CHARACTERS = 64;
 /** The pause before a request is sent again: an election takes tens of milliseconds. */
 const RETRY_MS = 20;
 
@@ -63,18 +59,15 @@ export class EmbeddedQueues implements QueueEngine {
     this.#context = context;
     this.#leaderCalls = leaderCalls;
     this.services = {
-      [CLOCK_SERVICE]: { from: "member", serve: () => clock.wallTime() },
-      [MASTER_SERVICE]: {
-        from: "member",
-        needs: (body) => needsOfQueueRequest(parseForwarded(body).request),
-        serve: (body, call) => {
-          const { request, origin } = parseForwarded(body);
-          return this.#executeHere(request, {
-            ...callerOf(request, call, clock),
-            ...origin,
-          }) as Promise<Json>;
-        },
-      },
+      ...CLOCK.offer(() => clock.wallTime()),
+      ...QUEUE_MASTER.offer(({ request, principal, replyQueues, traceparent }, call: ServedCall) =>
+        this.#executeHere(request, {
+          ...callerOf(request, call, clock),
+          principal: principal?.slice(0, ORIGIN_CHARACTERS),
+          replyQueues,
+          traceparent: traceparent?.slice(0, ORIGIN_CHARACTERS),
+        })
+      ),
     };
     this.#term = new MasterRole(consensus, (over) => this.#openTerm(over));
     consensus.onApplied.subscribe(() => {
@@ -200,16 +193,17 @@ export class EmbeddedQueues implements QueueEngine {
     this.#term.stop();
   }
 
-  async #forward(request: QueueRequest, caller: QueueCaller, timeoutMs: Millis): Promise<Json> {
+  async #forward(request: QueueRequest, caller: QueueCaller, timeoutMs: Millis): Promise<unknown> {
     const { principal, replyQueues, traceparent } = caller;
     const sameMaster = this.#sameMaster.signal;
     const signal = caller.signal === undefined
       ? sameMaster
       : AbortSignal.any([caller.signal, sameMaster]);
-    const waitMs = waitOf(request);
-    const body = { request, principal, replyQueues, traceparent, waitMs } as unknown as Json;
     try {
-      return await this.#leaderCalls.call(MASTER_SERVICE, body, timeoutMs, signal);
+      return await QUEUE_MASTER.call(
+        { request, principal, replyQueues, traceparent, waitMs: waitOf(request) },
+        (service, body) => this.#leaderCalls.call(service, body, timeoutMs, signal),
+      );
     } catch (error) {
       if (!sameMaster.aborted || !(error instanceof ClusterError) || error.code !== "CANCELLED") {
         throw error;
@@ -243,24 +237,4 @@ export class EmbeddedQueues implements QueueEngine {
     );
     return term;
   }
-}
-
-function parseForwarded(
-  body: Json,
-): { request: QueueRequest; origin: Partial<QueueCaller> } {
-  const { request, principal, replyQueues, traceparent } = isJsonObject(body)
-    ? body
-    : {} as Record<string, Json>;
-  const text = (value: unknown): string | undefined =>
-    typeof value === "string" ? value.slice(0, 64) : undefined;
-  return {
-    request: parseQueueRequest(request),
-    origin: {
-      principal: text(principal),
-      replyQueues: Array.isArray(replyQueues)
-        ? replyQueues.filter((name) => typeof name === "string")
-        : undefined,
-      traceparent: text(traceparent),
-    },
-  };
 }

@@ -4,6 +4,7 @@
  * | owns                                         | file                                 |
  * |----------------------------------------------|--------------------------------------|
  * | the engine: routes requests to the master    | `embedded_queues.ts`                 |
+ * | the services between members                 | `services.ts`                        |
  * | the master's code, loaded on first use       | `master.ts`                          |
  * | the master's memory for one term             | `master_term.ts`                     |
  * | requests on the master, and their replies    | `master_requests.ts`, `views.ts`     |

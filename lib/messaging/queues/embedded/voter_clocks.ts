@@ -2,9 +2,9 @@ import { type Millis, type NodeId, randomId } from "../../../base/core/mod.ts";
 import type { Leadership } from "../../../cluster/consensus/mod.ts";
 import type { NodeContext } from "../../../base/part/mod.ts";
 import type { MemberCalls } from "../../../base/rpc/mod.ts";
-import { CLOCK_SERVICE } from "../protocol/mod.ts";
 import type { CatalogRecord, Stamp } from "../table/mod.ts";
 import { CLOCK_SETTLE_MS, CLOCK_TOLERANCE_MS, ClusterTime } from "./cluster_time.ts";
+import { CLOCK } from "./services.ts";
 
 /** Milliseconds between two samples of a voter's clock, and the longest useful round trip. */
 const SAMPLE_MS = 1_000;
@@ -83,8 +83,10 @@ export class VoterClocks {
   async #agrees(voter: NodeId): Promise<boolean> {
     const { clock } = this.#node.ports;
     const sentAt = clock.now();
-    const request = { service: CLOCK_SERVICE, body: null, timeoutMs: SAMPLE_MS };
-    const wall = await this.#rpc.call(voter, request).catch(() => undefined);
+    const wall = await CLOCK.call(
+      null,
+      (service, body) => this.#rpc.call(voter, { service, body, timeoutMs: SAMPLE_MS }),
+    ).catch(() => undefined);
     if (typeof wall !== "number" || clock.now() - sentAt > SAMPLE_MS) return false;
     this.#time.offsets.set(voter, wall - (sentAt + clock.now()) / 2);
     return Math.abs(wall - clock.wallTime()) <= CLOCK_TOLERANCE_MS;

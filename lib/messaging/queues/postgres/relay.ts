@@ -1,6 +1,6 @@
 import {
   ClusterError,
-  isJsonObject,
+  type ErrorData,
   type Json,
   type Millis,
   type NodeId,
@@ -8,14 +8,14 @@ import {
   OUTCOME_UNKNOWN,
   randomBetween,
 } from "../../../base/core/mod.ts";
+import { array, openObject, reply, singleService, string } from "../../../base/core/shapes/mod.ts";
 import type { MembershipService } from "../../../cluster/membership/mod.ts";
 import type { NodeContext } from "../../../base/part/mod.ts";
-import type { MemberCalls, SystemServices } from "../../../base/rpc/mod.ts";
+import type { MemberCalls, ServedCall, SystemServices } from "../../../base/rpc/mod.ts";
 import { queueOpsWhere } from "../protocol/mod.ts";
 import type { Database } from "./database.ts";
 import { type Operation, SILENCE_MS } from "./session.ts";
 
-const RELAY_SERVICE = "muster.queue-relay";
 /** Members that are asked at once whether they reach the database. */
 const CANDIDATES = 4;
 /** How long they may take to answer. */
@@ -28,16 +28,31 @@ const UNPRIVILEGED: ReadonlySet<unknown> = new Set([
   ...["now", "notify", "bindings", "ended", "queue-names"],
 ]);
 
+type Relayed = Pick<Operation, "op" | "fields" | "lines">;
+/** What the database has said. */
+type Answer = { reply: Json } | { error: ErrorData };
+
+const RELAY = singleService<Relayed, Answer>("muster.queue-relay", { from: "member" }, {
+  request: openObject({
+    op: string,
+    fields: openObject({}),
+    lines: array(string, Number.MAX_SAFE_INTEGER),
+  }),
+  reply: reply(),
+  rights: [{
+    description: "`operate` for the operations that need it",
+    // With a target, a retry is a move.
+    needs: ({ op, fields }) =>
+      UNPRIVILEGED.has(op) && !(op === "retry" && "to" in fields) ? [] : OPERATE_NEEDS,
+  }],
+});
+
 /** Has another member execute this one's operations while it cannot reach the database. */
 export class Relay {
   /** What other members call. A request is relayed only once. */
-  readonly services: SystemServices = {
-    [RELAY_SERVICE]: {
-      from: "member",
-      needs: (body) => isUnprivileged(body) ? [] : OPERATE_NEEDS,
-      serve: (body, { deadline }) => this.#serve(parseOperation(body, deadline)),
-    },
-  };
+  readonly services: SystemServices = RELAY.offer((request, { deadline }: ServedCall) =>
+    this.#serve({ ...request, giveUpAt: deadline })
+  );
   /** The member that it uses. */
   member: NodeId | undefined;
   readonly #database: Database;
@@ -69,8 +84,7 @@ export class Relay {
     const { member } = this;
     const timeoutMs = Math.floor(Math.min(SILENCE_MS, giveUpAt - clock.now()));
     if (member === undefined || timeoutMs < 1) throw failure;
-    const body = { op, fields, lines } as unknown as Json;
-    const answer = await this.#rpc.call(member, { service: RELAY_SERVICE, body, timeoutMs })
+    const answer = await this.#ask(member, { op, fields, lines }, timeoutMs)
       .catch(({ code }: ClusterError) => {
         // A client can still try another member, and a group of puts can be split.
         if (code === "FORBIDDEN") throw failure;
@@ -79,8 +93,8 @@ export class Relay {
         const more = isTooLarge ? { obstacle: "size" } : OUTCOME_UNKNOWN.details;
         const details = { ...failure.details, ...more };
         throw new ClusterError("UNAVAILABLE", failure.message, { details });
-      }) as { reply: Json; error?: Json };
-    if (answer.error !== undefined) throw ClusterError.from(answer.error);
+      });
+    if ("error" in answer) throw ClusterError.from(answer.error);
     return answer.reply;
   }
 
@@ -91,40 +105,27 @@ export class Relay {
     );
     const first = Math.floor(randomBetween(random, 0, others.length));
     const candidates = [...others.splice(first), ...others].slice(0, CANDIDATES);
-    const body = { op: "now", fields: {}, lines: [] };
     this.member = await Promise.any(candidates.map(async ({ id }) => {
-      const answer = await this.#rpc.call(id, {
-        service: RELAY_SERVICE,
-        body,
-        timeoutMs: PROBE_MS,
-      });
-      return isJsonObject(answer) && "reply" in answer ? id : Promise.reject();
+      const answer = await this.#ask(id, { op: "now", fields: {}, lines: [] }, PROBE_MS);
+      return "reply" in answer ? id : Promise.reject();
     })).catch(() => undefined);
     if (this.member === undefined) this.#restsUntil = clock.now() + REST_MS;
   }
 
+  #ask(member: NodeId, request: Relayed, timeoutMs: Millis): Promise<Answer> {
+    return RELAY.call(
+      request,
+      (service, body) => this.#rpc.call(member, { service, body, timeoutMs }),
+    );
+  }
+
   /** What the database says is an answer; not reaching it is an error. */
-  async #serve({ op, fields, lines, giveUpAt }: Operation): Promise<Json> {
+  async #serve({ op, fields, lines, giveUpAt }: Operation): Promise<Answer> {
     try {
       return { reply: await this.#database.call(op, fields, { lines, giveUpAt, isRelayed: true }) };
     } catch (error) {
       if ("error" in this.#database.status) throw error;
-      return { error: (error as ClusterError).toJSON() as unknown as Json };
+      return { error: (error as ClusterError).toJSON() };
     }
   }
-}
-
-function isUnprivileged(body: Json): boolean {
-  const { op, fields } = isJsonObject(body) ? body : {} as Record<string, Json>;
-  // With a target, a retry is a move.
-  return UNPRIVILEGED.has(op) && isJsonObject(fields) && !(op === "retry" && "to" in fields);
-}
-
-function parseOperation(body: Json, giveUpAt: Millis): Operation {
-  const { op, fields, lines } = isJsonObject(body) ? body : {} as Record<string, Json>;
-  if (
-    typeof op === "string" && isJsonObject(fields) && Array.isArray(lines) &&
-    lines.every((line) => typeof line === "string")
-  ) return { op, fields, lines, giveUpAt };
-  throw new ClusterError("BAD_REQUEST", 'Expected "op", "fields" and "lines"');
 }

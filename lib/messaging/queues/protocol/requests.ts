@@ -1,5 +1,10 @@
 import { ClusterError, type Need, OUTCOME_UNKNOWN } from "../../../base/core/mod.ts";
-import { fieldsOf, needsOfOperation, requestsOf, tagged } from "../../../base/core/shapes/mod.ts";
+import {
+  fieldsOf,
+  needsOfOperation,
+  type TableService,
+  tableService,
+} from "../../../base/core/shapes/mod.ts";
 import { PUBLISHED_BYTES, PUBLISHED_JOBS } from "./limits.ts";
 import type { JobOptions, QueueOptions } from "./model.ts";
 import {
@@ -9,10 +14,15 @@ import {
   type QueueRequest,
 } from "./operations.ts";
 
-/** The system service that takes a {@linkcode QueueRequest} at any member. */
+/** The name of {@linkcode QUEUES}. */
 export const QUEUE_SERVICE = "muster.queue";
-/** The system service that returns a member's wall-clock time. */
-export const CLOCK_SERVICE = "muster.clock";
+
+/** The system service that takes a {@linkcode QueueRequest} at any member. */
+export const QUEUES: TableService<typeof QUEUE_OPERATIONS> = /* @__PURE__ */ tableService(
+  QUEUE_SERVICE,
+  { from: "anyone" },
+  QUEUE_OPERATIONS,
+);
 
 /** The settings of a queue that was created without any. Replicas store them: never add one. */
 export const DEFAULT_QUEUE_OPTIONS: Readonly<QueueOptions> = {
@@ -43,16 +53,13 @@ const WORKFLOW_OPTIONS: readonly (keyof QueueOptions)[] = [
   "groupRate",
 ];
 
-const request = tagged("op", requestsOf(QUEUE_OPERATIONS));
-
 /**
  * Validates a request that came as JSON. Unknown fields are errors, at any depth.
  *
  * @throws {ClusterError} `BAD_REQUEST` or `TOO_LARGE`, naming the field.
  */
 export function parseQueueRequest(data: unknown): QueueRequest {
-  request(data, QUEUE_SERVICE);
-  return data as QueueRequest;
+  return QUEUES.parse(data);
 }
 
 /** The rights that a request takes in a secured cluster. */

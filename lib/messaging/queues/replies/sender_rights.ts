@@ -1,14 +1,22 @@
-import { ClusterError, type Json, type NodeId } from "../../../base/core/mod.ts";
-import { object, string } from "../../../base/core/shapes/mod.ts";
+import { ClusterError, type NodeId } from "../../../base/core/mod.ts";
+import {
+  object,
+  reply,
+  type RequestOf,
+  singleService,
+  string,
+} from "../../../base/core/shapes/mod.ts";
 import type { MembershipService } from "../../../cluster/membership/mod.ts";
 import { isLive } from "../../../cluster/membership/swim/mod.ts";
 import type { Rpc, SystemServices } from "../../../base/rpc/mod.ts";
 
 /** The service by which a member says whether a principal (a client or program) may enqueue. */
-const SENDER_SERVICE = "muster.queue-sender";
+const SENDER = singleService("muster.queue-sender", { from: "member" }, {
+  request: object({ principal: string, queue: string }),
+  reply: reply<boolean>(),
+});
 /** Milliseconds to wait for a member's answer. A transaction's commit may be delayed that long. */
 const ANSWER_MS = 2_000;
-const QUESTION = object({ principal: string, queue: string });
 
 /**
  * Checks that a job's sender may enqueue into the reply queue that it names. Otherwise a sender
@@ -19,16 +27,9 @@ const QUESTION = object({ principal: string, queue: string });
  */
 export class SenderRights {
   /** What other members call. */
-  readonly services: SystemServices = {
-    [SENDER_SERVICE]: {
-      from: "member",
-      serve: (body) => {
-        QUESTION(body, SENDER_SERVICE);
-        const { principal, queue } = body as { principal: string; queue: string };
-        return this.#allowsHere(principal, queue);
-      },
-    },
-  };
+  readonly services: SystemServices = SENDER.offer(({ principal, queue }) =>
+    this.#allowsHere(principal, queue)
+  );
   readonly #membership: MembershipService;
   readonly #rpc: Rpc;
   /** The member that confirmed a right last, which is asked before all the others. */
@@ -67,10 +68,15 @@ export class SenderRights {
   }
 
   /** The first of these members that says yes. */
-  #ask(members: readonly NodeId[], body: Json): Promise<NodeId | undefined> {
+  #ask(
+    members: readonly NodeId[],
+    question: RequestOf<typeof SENDER>,
+  ): Promise<NodeId | undefined> {
     return Promise.any(members.map(async (member) => {
-      const request = { service: SENDER_SERVICE, body, timeoutMs: ANSWER_MS };
-      const answer = await this.#rpc.client.call(member, request);
+      const answer = await SENDER.call(
+        question,
+        (service, body) => this.#rpc.client.call(member, { service, body, timeoutMs: ANSWER_MS }),
+      );
       return answer === true ? member : Promise.reject();
     })).catch(() => undefined);
   }

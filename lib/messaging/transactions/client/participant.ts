@@ -127,7 +127,7 @@ export class Participant {
 
   /** Serves a request of its node. An error in `prepare` is a vote against the transaction. */
   async control(request: Json): Promise<Json> {
-    const asked = request as unknown as BranchRequest | JobCommit;
+    const asked = request as BranchRequest | JobCommit;
     if (asked.op === "commit-job") return await this.#commitJob(asked);
     const { op, branch: id } = asked;
     const branch = this.#branches.get(id);

@@ -91,7 +91,7 @@ export interface TxDetails extends TxSummary {
 }
 
 /** Asks a participant to commit a one-phase job, and to end its branch either way. */
-export interface JobCommit {
+export type JobCommit = {
   /** The reply says whether there was a database to commit in. */
   op: "commit-job";
   /** The branch. */
@@ -104,12 +104,12 @@ export interface JobCommit {
   result: string;
   /** What the node reads from `FINGERPRINTS` in that database. */
   fingerprint: string;
-}
+};
 
 /** What a node asks of a participant. `release` drops its connections without finishing. */
-export interface BranchRequest {
+export type BranchRequest = {
   /** What to do. */
   op: "prepare" | Decision | "release";
   /** The branch. */
   branch: string;
-}
+};

@@ -1,4 +1,4 @@
-import { ClusterError, type Need } from "../../../base/core/mod.ts";
+import { badRequest, ClusterError, type Need } from "../../../base/core/mod.ts";
 import {
   boolean,
   expect,
@@ -6,12 +6,15 @@ import {
   object,
   oneOf,
   operation,
+  refined,
   reply,
-  requestsOf,
+  type ReplyIn,
+  type RequestIn,
   type Shape,
   type Signatures,
   string,
-  tagged,
+  type TableService,
+  tableService,
 } from "../../../base/core/shapes/mod.ts";
 import {
   batch,
@@ -34,14 +37,12 @@ import type {
 
 /** What stands for a service in the branch that holds a member's staged job operations. */
 export const STAGE_PREFIX = "queues of ";
-/** The system service that takes a {@linkcode TxRequest} at any member. */
-export const TX_SERVICE = "muster.tx";
 /** The service by which a node sends a `BranchRequest` to one of its participants. */
 export const BRANCH_SERVICE = "muster.branch";
 
 const id = expect("a transaction id, as muster tx list prints it", isTransactionId);
 const done = batch(object({ queue: queueName, token: shortId }, { result: jobResult }));
-const effects: Shape<TxEffects> = object({}, { ...EFFECT_FIELDS, done });
+const effects = refined<TxEffects>(object({}, { ...EFFECT_FIELDS, done }), checkCommitted);
 const jobEffects = { jobs: EFFECT_FIELDS.jobs, done };
 const effectRights = {
   description: "the rights for each effect",
@@ -80,7 +81,10 @@ export const TX_OPERATIONS = {
   }),
   stage: operation({
     description: "Adds `jobs` and `done` to another caller's transaction. Never repeat it.",
-    request: object({ tx: string, effects: object({}, jobEffects) as Shape<TxEffects> }),
+    request: object({
+      tx: string,
+      effects: refined<TxEffects>(object({}, jobEffects), checkStaged),
+    }),
     reply: reply<null>("`null`"),
     rights: [effectRights],
   }),
@@ -119,39 +123,35 @@ export const TX_OPERATIONS = {
   }),
 };
 
+/** The system service that takes a {@linkcode TxRequest} at any member. */
+export const TRANSACTIONS: TableService<typeof TX_OPERATIONS> = /* @__PURE__ */ tableService(
+  "muster.tx",
+  { from: "anyone" },
+  TX_OPERATIONS,
+);
+
 /** Every operation by name, as a pair of its arguments and its reply. */
 export type TxOperations = Signatures<typeof TX_OPERATIONS>;
 
 /** A request, as it travels. */
-export type TxRequest = {
-  [Op in keyof TxOperations]: { op: Op } & TxOperations[Op][0];
-}[keyof TxOperations];
+export type TxRequest = RequestIn<typeof TX_OPERATIONS>;
 
 /** The reply to a request. */
-export type TxReply<Request extends TxRequest> = TxOperations[Request["op"]][1];
+export type TxReply<Request extends TxRequest> = ReplyIn<typeof TX_OPERATIONS[Request["op"]]>;
 
-const request = tagged("op", requestsOf(TX_OPERATIONS));
+function checkCommitted(effects: TxEffects): void {
+  checkOperations(effects);
+  if (effects.keys?.some((operation) => "lease" in operation)) {
+    throw badRequest("A distributed transaction cannot attach a key to a lease");
+  }
+}
 
-/**
- * Validates a request that came as JSON.
- *
- * @throws {ClusterError} `BAD_REQUEST` or `TOO_LARGE`.
- */
-export function parseTxRequest(data: unknown): TxRequest {
-  request(data, TX_SERVICE);
-  const { effects = {} } = data as { effects?: TxEffects };
+function checkStaged(effects: TxEffects): void {
   checkOperations(effects);
   // An empty one would need no right, and count against no limit on operations.
-  if ((data as TxRequest).op === "stage" && !effects.jobs?.length && !effects.done?.length) {
-    throw new ClusterError("BAD_REQUEST", '"effects" must have an item in "jobs" or "done"');
+  if (!effects.jobs?.length && !effects.done?.length) {
+    throw badRequest('"effects" must have an item in "jobs" or "done"');
   }
-  if (effects.keys?.some((operation) => "lease" in operation)) {
-    throw new ClusterError(
-      "BAD_REQUEST",
-      "A distributed transaction cannot attach a key to a lease",
-    );
-  }
-  return data as TxRequest;
 }
 
 /** Throws `TOO_LARGE` if a decision cannot carry that many operations. */

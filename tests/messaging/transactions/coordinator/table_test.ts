@@ -9,8 +9,8 @@ import type { TransactionTable } from "../../../../lib/messaging/transactions/co
 import {
   gidLiteral,
   parseGid,
-  parseTxRequest,
   possibleGids,
+  TRANSACTIONS,
 } from "../../../../lib/messaging/transactions/protocol/mod.ts";
 import { ID } from "./records.ts";
 
@@ -123,7 +123,7 @@ Deno.test("only a well-formed gid reaches SQL", () => {
 Deno.test("malformed requests are refused", () => {
   const keys = Array.from({ length: 129 }, () => ({ type: "delete", key: "k" }));
   const refuses = (request: unknown) =>
-    void assertThrows(() => parseTxRequest(request), ClusterError);
+    void assertThrows(() => TRANSACTIONS.parse(request), ClusterError);
   refuses({ op: "begin", timeoutMs: 99 });
   refuses({ op: "commit", id: ID, effects: { keys } });
   refuses({
