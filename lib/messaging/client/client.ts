@@ -2,7 +2,6 @@ import {
   ACCESS_CODES,
   type Address,
   CALL_TIMEOUT_MS,
-  type Capability,
   type Clock,
   ClusterError,
   type ClusterId,
@@ -174,11 +173,6 @@ export class Client implements AsyncDisposable {
     const body = message as Json;
     const answer = await this.call({ service: "muster.node", node, body, timeoutMs });
     return { ...isJsonObject(answer) && answer, type: message.type };
-  }
-
-  /** `NOT_SUPPORTED`, naming the member, if it lacks that protocol extension. */
-  refusalOf(capability: Capability): ClusterError | undefined {
-    return this.#connection.refusalOf(capability);
   }
 
   /** Whether calls or streams are in flight. */

@@ -25,7 +25,7 @@
 export { withoutHint } from "./authorization.ts";
 export { checkSchedule } from "./definitions.ts";
 export { type QueueDependencies, Queues } from "./queues_part.ts";
-export { COMPENSATION_GATE, QUEUE_TABLE } from "./table/mod.ts";
+export { QUEUE_TABLE } from "./table/mod.ts";
 export type { ServiceDispatch } from "./service_dispatch.ts";
 export type { ServiceRunner, TransactJob } from "./service_runner.ts";
 export type * from "./external_engine.ts";

@@ -7,6 +7,7 @@ import {
   object,
   openObject,
   record,
+  refined,
   reply,
   singleService,
   tableService,
@@ -60,4 +61,14 @@ Deno.test("only a service for members may do without rights", () => {
   assertThrows(() => singleService("muster.page", { from: "anyone" }, row), TypeError, "rights");
   const open = { request: unchecked(), reply: reply<null>(), rights: [] };
   assertThrows(() => tableService("muster.x", { from: "anyone" }, { row, open }), TypeError);
+});
+
+Deno.test("a further rule sees only values of its shape", () => {
+  const even = refined(integer(0), (value) => {
+    if (value % 2 !== 0) throw new RangeError("It is odd");
+  });
+  even(2, "n");
+  assertThrows(() => even(1, "n"), RangeError);
+  assertThrows(() => even(1.5, "n"), ClusterError, '"n" must be an integer');
+  assertEquals(even.schema, integer(0).schema);
 });

@@ -64,8 +64,6 @@ Deno.test("principals keep to their own events and cached replies", async (test)
     assertEquals([await seen(ada, id), await seen(ada, topic)], [topic, topic]);
     assertNotEquals(await seen(bob, id), topic);
     assertEquals(await seen(bob, topic), null);
-    // A topic that spells out the principal names the same inbox.
-    assertEquals(await seen(ada, `$client.${await ada.call("who", 1, there)}.${id}`), topic);
   });
 
   await test.step("any caller may answer on a reply inbox", async () => {

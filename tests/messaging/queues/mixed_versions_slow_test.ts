@@ -17,9 +17,9 @@ Deno.test({
     for (const masters of [["new", "old"], ["old", "new"]]) {
       await using released = new ProcessCluster(main);
       await using cluster = new LocalCluster();
-      const node = await cluster.found({ name: "new" });
+      const old = await released.start("old", undefined);
+      const node = await cluster.join(old.address, { name: "new" });
       await cluster.join(node);
-      const old = await released.start("old", node);
       await old.voters(3);
       // Each library talks to a node of the other version.
       await using current = await connect(old.address);

@@ -46,9 +46,6 @@ export const QUEUE_TABLE: TableKind = {
  */
 export const WORKFLOWS_GATE: TableKind = featureGate("workflows");
 
-/** Guards the application fields that came with it. */
-export const COMPENSATION_GATE: TableKind = featureGate("compensation");
-
 /** Queues and schedules in the replicated state. They do not count against the quota of keys. */
 export class QueueTable implements ReplicatedTable {
   /** Its contents. Outside of commands they must only be read. */

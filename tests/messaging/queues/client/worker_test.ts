@@ -29,15 +29,8 @@ async function start(concurrency = 1, leaseMs?: number) {
 
 Deno.test("a worker takes jobs for its free slots, and settles with the next take", async () => {
   const { engine, finish } = await start(2);
-  const take = { op: "take", queue: "q", consumer: "c" };
-  assertEquals(await engine.deliver(2), {
-    ...take,
-    cursor: 0,
-    max: 2,
-    settle: [],
-    workflows: true,
-    waitMs: 5_000,
-  });
+  const take = { op: "take", queue: "q", consumer: "c", workflows: true };
+  assertEquals(await engine.deliver(2), { ...take, cursor: 0, max: 2, settle: [], waitMs: 5_000 });
   assertEquals(engine.ops, []);
   await finish([1, 2]);
   const settle = [done("1"), done("2")];

@@ -80,6 +80,7 @@ Deno.test({ name, ignore: ignore || !HAS_RELEASES }, async (t) => {
     await t.step(`the schema of ${release} runs workflows`, async () => {
       const queues = await createDatabase(`release_${release}`, "app");
       await server.query((await runProgram(await mainOf(release), "queue", "schema")).out, queues);
+      assertEquals(await server.query("select version from muster.meta", queues), [{ version: 1 }]);
       await using cluster = new LocalCluster();
       const queue = (await cluster.found({ queues })).queue("flows");
       await queue.create();
@@ -93,8 +94,8 @@ Deno.test({ name, ignore: ignore || !HAS_RELEASES }, async (t) => {
   await t.step("a node of the last release works on this version's schema", async () => {
     await using released = new ProcessCluster(await mainOf(LAST_RELEASE));
     await using cluster = new LocalCluster();
-    const node = await cluster.found({ queues: server.url });
-    const old = await released.start("old", node, "--queues", server.url);
+    const old = await released.start("old", undefined, "--queues", server.url);
+    const node = await cluster.join(old.address, { queues: server.url, voter: false });
     await using client = await connect(old.address);
     await client.queue("flows").create();
     await using _worker = client.queue("flows").work((job) => job.waitFor("go"));
@@ -102,7 +103,6 @@ Deno.test({ name, ignore: ignore || !HAS_RELEASES }, async (t) => {
     await until(async () => (await node.queue("flows").job(id)).state === "waiting");
     await node.queue("flows").signal(id, "go", 7);
     assertEquals(await client.queue("flows").result(id), { value: 7 });
-    await released.leave(old);
   });
 
   await t.step("the ids of earlier jobs are indexed", async () => {
