@@ -1,8 +1,8 @@
 """Knows what each database of the server is for, and which applications use it.
 
 An application's URL names its database, so links go by name, and survive when a load puts another
-database under that name. A database with the name of its owner needs no record at all. The databases
-that loads leave behind are recorded by OID, which a rename keeps.
+database under that name. A database with the name of its owner needs no record at all. The
+databases that loads leave behind are recorded by OID, which a rename keeps.
 
 The records are tables in `ADMIN_DATABASE`, where applications cannot connect. Every `cursor`
 here is the superuser's in that database. Reading works on a standby, and before the tables exist.
