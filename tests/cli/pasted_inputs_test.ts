@@ -91,7 +91,7 @@ Deno.test("a valid value that looks like another tool's syntax is accepted with 
     '"env": {"A": "${B:-hunter2}", "PATH": "bin:$PATH", "C": "${PORT:-80}"}': "in A, PATH, C,",
     '"env": {"A": "$MUSTER_TCP_HOST:${PORT}", "B": "$2y$10$ABC", "C": "${level} $5"}': "",
     '"build": "."': '"dockerfile"',
-    '"build": "./build.sh", "env": null': "",
+    '"build": "./build.sh"': "",
   });
   assertMessages((fields) => foreignSyntaxWarnings(withProgram(fields)).join(), {
     '"envFile": "~/.env"': "not expanded",

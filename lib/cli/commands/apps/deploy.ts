@@ -21,13 +21,7 @@ import {
   haveSameDigests,
   MESSAGE_CHARACTERS,
 } from "../../../hosting/apps/protocol/mod.ts";
-import {
-  ClusterError,
-  type Json,
-  type JsonObject,
-  messageOf,
-  type Sendable,
-} from "../../../base/core/mod.ts";
+import { ClusterError, type JsonObject, messageOf, type Sendable } from "../../../base/core/mod.ts";
 import { openStream, type Stream } from "../../../base/streams/mod.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { CommandContext } from "../../context.ts";
@@ -109,7 +103,7 @@ export async function deployRelease(
   { message, choices, isForced, isDryRun, images }: DeployOptions,
 ): Promise<void> {
   const wanted = { ...local.application, ...images?.override };
-  const request = { application: wanted as unknown as JsonObject, ...choices };
+  const request = { application: wanted, ...choices };
   if (isDryRun) showMergedFile(session, local);
   let plan = await session.ask({ op: "plan", ...request });
   // Take `after` from the first plan, so that the master also detects a conflicting rollout that
@@ -214,7 +208,7 @@ function reportPlan(
 }
 
 function sayHostLoss(session: AppSession, { hostLoss }: DeployPlan): void {
-  session.facts["hostLoss"] = hostLoss as unknown as Json;
+  session.facts["hostLoss"] = hostLoss;
   for (const line of hostLoss.effects) session.say(line);
   const advice = hostLoss.advice.filter((line) => !hostLoss.effects.includes(line));
   for (const line of advice) session.say(`  ${line}`);
@@ -335,7 +329,7 @@ async function describe(
   const files = changesBetween(live?.filter(isInput) ?? [], packed.entries.filter(isInput));
   // The report has the same remarks as strings.
   const { remarks: _remarks, ...shown } = plan;
-  session.facts["plan"] = { ...shown, files } as unknown as Json;
+  session.facts["plan"] = { ...shown, files };
   const lines = [
     ...live === undefined ? ["No member has the live release's files to compare with"] : [],
     ...changesLines("Files", files, DRY_RUN_FILES),

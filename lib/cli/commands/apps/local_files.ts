@@ -124,7 +124,7 @@ export class LocalFiles {
     const path = this.#cachePath;
     try {
       const cache = path === undefined ? undefined : JSON.parse(await this.#context.readFile(path));
-      return isJsonObject(cache) ? cache as unknown as HashCache : undefined;
+      return isJsonObject(cache) ? cache as HashCache : undefined;
     } catch {
       return undefined;
     }

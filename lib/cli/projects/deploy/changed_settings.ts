@@ -66,7 +66,7 @@ function versionOf(
   name: string,
 ): ProgramVersion {
   const { file } = release;
-  const application = file as unknown as Application;
+  const application = file as Application;
   const config = usedImageFor({ ...release, application }, name)?.image.config;
   return { file, name, config, volumes: volumeMountsOf(application, name) };
 }

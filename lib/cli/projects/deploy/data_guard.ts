@@ -150,7 +150,7 @@ function departed({ file }: WantedApp, { name, live }: ProjectApp): Reason[] {
 }
 
 function movedPaths(app: WantedApp, before: ProjectApp): Reason[] {
-  const application = app.file as unknown as Application;
+  const application = app.file as Application;
   const mounts = app.services.flatMap((service) => volumeMountsOf(application, service));
   return volumesOf(app.file).flatMap(({ name, path }) => {
     // A volume that was restored before its first deploy has an empty path.

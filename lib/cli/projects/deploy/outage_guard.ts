@@ -53,7 +53,7 @@ function optionsOf(file: JsonObject): Set<string> {
   return new Set([
     ...sites.length > 0 ? ["its site"] : [],
     ...domains.map((domain) => `the domain ${domain.toLowerCase()}`),
-    ...publishedPortsOf(file as unknown as Application).map(({ port }) => `the port ${port}`),
+    ...publishedPortsOf(file as Application).map(({ port }) => `the port ${port}`),
     ...file["standby"] ? ["its standby"] : [],
     ...stringsOf(file["uses"]).map((used) => `its use of ${used}`),
   ]);

@@ -64,7 +64,7 @@ export function programsOf(application: Application): AppProgram[] {
   });
   const file = { programs: Object.fromEntries(entries), groups, env };
   return readServices(file, true).map((read) => {
-    const entry = programs[read.name] as unknown as ProgramEntry;
+    const entry = programs[read.name] as ProgramEntry;
     // An image's `cwd` is no path on the host. Without a `command`, its `CMD` applies later.
     const plan = image
       ? { ...read, cwd: undefined, command: entry.command ? read.command : [] }

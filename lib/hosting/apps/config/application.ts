@@ -7,7 +7,7 @@ import type { Names } from "./names.ts";
 import type { StandbyOptions } from "./standby_rules.ts";
 
 /** A validated application file. It is plain JSON, and valid as an application file again. */
-export interface Application extends ImageFields {
+export type Application = ImageFields & {
   /** The application's name, which is safe as a file name. */
   readonly name: string;
   /** The application that it is an environment of. `name` is that, a dash, and the environment. */
@@ -46,7 +46,7 @@ export interface Application extends ImageFields {
   readonly queues: Readonly<Record<string, Partial<QueueOptions>>>;
   /** The declared schedules. */
   readonly schedules: Readonly<Record<string, ScheduleOptions>>;
-}
+};
 
 /** The rule for {@linkcode isAppName}, for error messages. */
 export const APP_NAME_RULE: string = `expected ${APP_NAME.expected}`;

@@ -34,7 +34,7 @@ const CATCH_ALL_HOSTS: readonly string[] = ["_", "0.0.0.0"];
  */
 export function foreignSyntaxWarnings(application: Application): string[] {
   const { build, env, volumes = {} } = application;
-  const programs = application.programs as unknown as Record<string, ProgramEntry>;
+  const programs = application.programs as Record<string, ProgramEntry>;
   const portVariables = Object.values(programs).flatMap(({ tcp }) => Object.keys(tcp?.each ?? {}));
   const expanded = ["PORT", "MUSTER_TCP_HOST", ...portVariables];
   const substituted = Object.values(programs).flatMap(({ substitute = [] }) => substitute);

@@ -25,14 +25,14 @@ export interface LocalImageSource {
 }
 
 /** An application has at most one of `image` and `runtime`. */
-export interface ImageFields {
+export type ImageFields = {
   /** An image that contains the whole application. */
   readonly image?: ImageSource;
   /** An image on which the uploaded files run. It replaces the host's system directories. */
   readonly runtime?: ImageSource;
   /** With `image`: whether it has the image's users. A validated application omits `"one"`. */
   readonly users?: "image" | "one";
-}
+};
 
 const PATH = string("the path of a file", { maxLength: IMAGE_SOURCE_CHARACTERS });
 

@@ -29,7 +29,7 @@ export interface PrivatePort {
 /** The private ports of an application's own programs. It does not parse the programs again. */
 export function privatePortsOf({ name: app, programs }: PortFields): PrivatePort[] {
   return Object.entries(programs).flatMap(([name, { tcp }]) =>
-    tcp ? { program: `${app}/${name}`, port: (tcp as unknown as TcpOptions).port } : []
+    tcp ? { program: `${app}/${name}`, port: (tcp as TcpOptions).port } : []
   );
 }
 

@@ -22,9 +22,9 @@ export function withIsolationMark(application: Application): Application {
  * An application that any release of Muster has stored or sent, as `readApplication` returns it
  * today. What is malformed is left for the validation.
  */
-export function asWritten<Stored extends Application | JsonObject>(stored: Stored): Stored {
-  if (!isJsonObject(stored.programs)) return stored;
-  const programs = Object.entries(stored.programs).map(([name, program]) => {
+export function asWritten<Stored extends JsonObject>(stored: Stored): Stored {
+  if (!isJsonObject(stored["programs"])) return stored;
+  const programs = Object.entries(stored["programs"]).map(([name, program]) => {
     if (!isJsonObject(program)) return [name, program];
     const { [ISOLATION_MARK]: _mark, ...written } = upgradedProgram(program);
     return [name, written];

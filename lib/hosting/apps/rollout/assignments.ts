@@ -180,7 +180,7 @@ export function assignmentOf(record: AppRecord, node: NodeId, boot: string): Ass
 /** The `liveSites` of an application's assignments, if it has any. */
 export function liveSites(record: AppRecord): Pick<Assignment, "liveSites"> {
   const programs = Object.values(releaseOf(record, record.live)?.application.programs ?? {});
-  const sites = programs.flatMap(({ http }) => http ? [http as unknown as HttpOptions] : []);
+  const sites = programs.flatMap(({ http }) => http ? [http as HttpOptions] : []);
   return sites.length === 0 ? {} : { liveSites: sites };
 }
 

@@ -62,7 +62,7 @@ export function forwardNotes(
 /** It does not parse the programs again, since a listing compares all pairs of applications. */
 export function webPrograms({ name: app, programs }: Application): WebProgram[] {
   return Object.entries(programs).flatMap(([name, { http }]) =>
-    http ? { app, name: `${app}/${name}`, http: http as unknown as HttpOptions } : []
+    http ? { app, name: `${app}/${name}`, http: http as HttpOptions } : []
   );
 }
 

@@ -1,5 +1,5 @@
 /** What a project's deploy asks of the master before it deploys each application. */
-import { ClusterError, type JsonObject } from "../../../../base/core/mod.ts";
+import { ClusterError } from "../../../../base/core/mod.ts";
 import type { AppSecrets, Staging } from "../../../secrets/mod.ts";
 import { APPS } from "../../limits.ts";
 import { USER_POOL_TAG, writtenTags } from "../../placement/mod.ts";
@@ -72,7 +72,7 @@ function projectApp(record: AppRecord): ProjectApp {
   });
   const live = release && {
     release: release.number,
-    application: release.application as unknown as JsonObject,
+    application: release.application,
     ...imageFieldsOf(release),
   };
   const choices = storedChoicesOf(record);
