@@ -2,6 +2,7 @@
  * Declares the system services that carry images, volumes and standbys between members. Every node
  * loads this file, and the code that serves them loads on use.
  */
+import type { NodeId } from "../../base/core/mod.ts";
 import {
   array,
   boolean,
@@ -11,17 +12,18 @@ import {
   object,
   oneOf,
   reply,
+  type RequestOf,
   type Shape,
   singleService,
   string,
   tableService,
   unchecked,
 } from "../../base/core/shapes/mod.ts";
-import type { PullOrder } from "./images/mod.ts";
+import type { ReleaseFiles } from "./files/mod.ts";
 import { LISTED_COPIES, ROUND_ERROR_CHARACTERS, VOLUME_CALL_MS } from "./limits.ts";
-import type { PullResult } from "./protocol/mod.ts";
-import type { FilesLoss, StoredRound } from "./standby/mod.ts";
-import type { Inventory, Marker, SetupState } from "./volumes/mod.ts";
+import type { PullResult, ReleaseImage } from "./protocol/mod.ts";
+import type { Markers } from "./records.ts";
+import type { Inventory, Marker, SetupState } from "./volume_inventory.ts";
 
 const name = matching("a name", /^[a-z0-9][a-z0-9_-]{0,62}$/);
 const path: Shape<string> = matching("a path", /^[^\0]{1,4096}$/);
@@ -29,6 +31,36 @@ const id = matching("an id", /^[\w-]{1,64}$/);
 /** A field that its senders omit unless it is set. */
 const flag = boolean as Shape<true>;
 const nothing = reply<null>();
+
+/** A request to pull an image, which `images/relay.ts` sends once the master has authorized it. */
+export interface PullOrder {
+  /** The application that gets the layers. */
+  readonly app: string;
+  /** The image's reference as `services.json` has it, like `postgres:17`. */
+  readonly reference: string;
+  /** The version of the secret `REGISTRY_LOGIN`, if the application has one. */
+  readonly loginVersion: number | undefined;
+  /** A login that the operator has sent, which is used in place of that secret. */
+  readonly login?: string;
+  /** Whether to describe the image without downloading its layers. */
+  readonly isDryRun: boolean;
+  /** Whether the image's record includes its `HEALTHCHECK`. */
+  readonly recordsCheck?: true;
+  /** Other applications whose layers can be reused here, since the operator may deploy them too. */
+  readonly siblings?: readonly string[];
+  /** Set to keep the live release's image, even if the tag now names another. */
+  readonly kept?: {
+    readonly image: ReleaseImage;
+    readonly files: ReleaseFiles;
+    /** The members to fetch the live release's files and layers from. */
+    readonly holders: readonly NodeId[];
+    /**
+     * Whether to ask the registry which layers the digest has, because a non-admin deployed the
+     * live release and could have recorded others.
+     */
+    readonly isDoubtful: boolean;
+  };
+}
 
 /** Pulls an image, and streams `PullProgress`. For `null`, it returns the CPU architecture. */
 export const PULL_SERVICE = singleService("muster.apps-pull", { from: "voter" }, {
@@ -96,6 +128,9 @@ export const VOLUMES_SERVICE = tableService("muster.apps-volumes", { from: "vote
   "delete": { request: object(place, { marker }), reply: nothing },
 });
 
+/** A request to {@linkcode VOLUMES_SERVICE}; with `Op`, one for that operation. */
+export type VolumeRequest<Op = string> = RequestOf<typeof VOLUMES_SERVICE> & { readonly op: Op };
+
 /** The volumes' ids and epochs, which change with a restore or a move: see `generationOf`. */
 const generation = matching("a generation", /^[ -~]{1,4096}$/);
 const message = expect(
@@ -103,12 +138,30 @@ const message = expect(
   (value) => typeof value === "string" && value.length <= ROUND_ERROR_CHARACTERS,
 );
 
+/** What a standby has on its disk. */
+export interface StoredRound {
+  /** Its complete round, if it has one. It lacks the volumes that are new in this generation. */
+  readonly round?: {
+    readonly number: number;
+    readonly capturedAt: number;
+    readonly volumes: Markers;
+  };
+  /** Whether it has received a round, or has handed over, since its node started. */
+  readonly hasHeardHolder: boolean;
+}
+
 /** The requests to a member as a standby. */
 export const STANDBY_SERVICE = tableService("muster.apps-standby", { from: "voter" }, {
   describe: { request: object({ app: name, generation }), reply: reply<StoredRound>() },
   /** A round's stream. */
   receive: { request: object({ app: name, generation, number: integer(1) }), reply: reply<null>() },
 });
+
+/** The only `HolderReport.loss` after which the holder's files are still current. */
+export const UNWRITABLE = "are on a disk that refuses writes";
+
+/** Why a holder's files cannot be used. It completes the sentence "Its files …". */
+type FilesLoss = "are missing" | "are older than the standby's" | typeof UNWRITABLE;
 
 /** The master takes a holder's report, and answers whether its lease is granted. */
 export const LEASE_SERVICE = singleService("muster.apps-lease", { from: "member" }, {

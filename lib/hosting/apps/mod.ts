@@ -19,6 +19,7 @@
  * | the records that a held cluster begins with | `restored_apps.ts`                |
  * | operators' requests and views               | `protocol/`                       |
  * | messages between members and the master     | `sync.ts`                         |
+ * | what a member reports of its volumes        | `volume_inventory.ts`             |
  * | requests about images and volumes           | `data_services.ts`                |
  * | the pure rollout machine                    | `rollout/`                        |
  * | which members run which program             | `placement/`                      |

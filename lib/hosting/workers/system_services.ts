@@ -18,7 +18,6 @@ import {
 } from "../../base/core/shapes/mod.ts";
 import type { ProgramView } from "../../base/wire/mod.ts";
 import { LOG_ANSWER_LINES, LOG_WAIT_MS } from "./limits.ts";
-import type { Programs } from "./programs/mod.ts";
 import type { GroupView, LinesRead } from "./views.ts";
 
 /** The fields with which a request names what it acts on. */
@@ -35,6 +34,12 @@ interface Scope {
   readonly app: string;
   readonly name: string;
   readonly isGroup: boolean;
+}
+
+/** Finds a member's programs by name, or throws. */
+interface ProgramLookup {
+  find(name: string): { view(): ProgramView };
+  findGroup(name: string): { view(): ProgramView }[];
 }
 
 const name = nonEmptyString(SERVICE_NAME_CHARACTERS);
@@ -119,7 +124,7 @@ function needsToOperate(request: Target): readonly Need[] {
 }
 
 /** Throws unless the programs are those of the request's `app`: any name may have a slash. */
-export function checkScope(programs: Pick<Programs, "find" | "findGroup">, request: Target): void {
+export function checkScope(programs: ProgramLookup, request: Target): void {
   const scope = scopeOf(request);
   if (scope === undefined) return;
   const { app, name, isGroup } = scope;

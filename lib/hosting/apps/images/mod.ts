@@ -26,6 +26,6 @@
 export { type ArchivedImage, openArchive } from "./archive.ts";
 export { LAYER_DIRECTORIES, type Users } from "./directories.ts";
 export { HIGHEST_IMAGE_ID } from "./limits.ts";
-export { type ImageDependencies, type PullOrder, PullService } from "./pull_service.ts";
+export { type ImageDependencies, PullService } from "./pull_service.ts";
 export { relayImageRequest } from "./relay.ts";
 export { type ImageLayers, UnpackedLayers } from "./unpacked_layers.ts";

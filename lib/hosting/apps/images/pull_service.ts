@@ -6,7 +6,6 @@ import {
   type Clock,
   ClusterError,
   diskMessageOf,
-  type NodeId,
   type Processes,
   REGISTRY_LOGIN,
   sleep,
@@ -15,48 +14,18 @@ import type { ServedCall } from "../../../base/rpc/mod.ts";
 import type { AppSecrets } from "../../secrets/mod.ts";
 import { ChunkWriter } from "../../../base/streams/mod.ts";
 import { loginsIn, parseReference } from "../config/mod.ts";
-import type { MemberFiles, ReleaseFiles } from "../files/mod.ts";
+import type { PullOrder } from "../data_services.ts";
+import type { MemberFiles } from "../files/mod.ts";
 import {
   lacksCheckRecord,
   notIsolated,
   type PullProgress,
   type PullResult,
-  type ReleaseImage,
   withoutCheck,
 } from "../protocol/mod.ts";
 import { ARCHITECTURE } from "./documents.ts";
 import { PULL_POLL_MS, PULLS } from "./limits.ts";
 import type { PullSetting } from "./pull.ts";
-
-/** A request to pull an image, which `relay.ts` sends once the master has authorized it. */
-export interface PullOrder {
-  /** The application that gets the layers. */
-  readonly app: string;
-  /** The image's reference as `services.json` has it, like `postgres:17`. */
-  readonly reference: string;
-  /** The version of the secret `REGISTRY_LOGIN`, if the application has one. */
-  readonly loginVersion: number | undefined;
-  /** A login that the operator has sent, which is used in place of that secret. */
-  readonly login?: string;
-  /** Whether to describe the image without downloading its layers. */
-  readonly isDryRun: boolean;
-  /** Whether the image's record includes its `HEALTHCHECK`. */
-  readonly recordsCheck?: true;
-  /** Other applications whose layers can be reused here, since the operator may deploy them too. */
-  readonly siblings?: readonly string[];
-  /** Set to keep the live release's image, even if the tag now names another. */
-  readonly kept?: {
-    readonly image: ReleaseImage;
-    readonly files: ReleaseFiles;
-    /** The members to fetch the live release's files and layers from. */
-    readonly holders: readonly NodeId[];
-    /**
-     * Whether to ask the registry which layers the digest has, because a non-admin deployed the
-     * live release and could have recorded others.
-     */
-    readonly isDoubtful: boolean;
-  };
-}
 
 /** What a member needs to pull and unpack images. */
 export interface ImageDependencies {

@@ -13,7 +13,7 @@ import {
   parseReference,
   readApplication,
 } from "../config/mod.ts";
-import { PULL_SERVICE } from "../data_services.ts";
+import { PULL_SERVICE, type PullOrder } from "../data_services.ts";
 import {
   type AppRequest,
   type DeployPlan,
@@ -22,7 +22,6 @@ import {
   type PullResult,
   usesImageCheck,
 } from "../protocol/mod.ts";
-import type { PullOrder } from "./pull_service.ts";
 
 /**
  * Checks an operator's request for an image, and forwards it to the member that it names. That

@@ -5,15 +5,10 @@
 import { isJsonObject, type NodeId } from "../../../base/core/mod.ts";
 import { boolean, expect, integer, object, type RequestOf } from "../../../base/core/shapes/mod.ts";
 import type { MemberCalls } from "../../../base/rpc/mod.ts";
-import { type LEASE_SERVICE, STANDBY_SERVICE } from "../data_services.ts";
-import type { Markers } from "../records.ts";
+import { type LEASE_SERVICE, STANDBY_SERVICE, type StoredRound } from "../data_services.ts";
 import { DESCRIBE_MS } from "./limits.ts";
 
-/** The only `HolderReport.loss` after which the holder's files are still current. */
-export const UNWRITABLE = "are on a disk that refuses writes";
-
-/** Why a holder's files cannot be used. It completes the sentence "Its files …". */
-export type FilesLoss = "are missing" | "are older than the standby's" | typeof UNWRITABLE;
+export { type StoredRound, UNWRITABLE } from "../data_services.ts";
 
 /** A holder's request for its lease. */
 export type HolderReport = RequestOf<typeof LEASE_SERVICE>;
@@ -26,18 +21,6 @@ export type RoundFailure = NonNullable<HolderReport["failure"]>;
 
 /** A request to a standby. */
 export type StandbyRequest = RequestOf<typeof STANDBY_SERVICE>;
-
-/** What a standby has on its disk. */
-export interface StoredRound {
-  /** Its complete round, if it has one. It lacks the volumes that are new in this generation. */
-  readonly round?: {
-    readonly number: number;
-    readonly capturedAt: number;
-    readonly volumes: Markers;
-  };
-  /** Whether it has received a round, or has handed over, since its node started. */
-  readonly hasHeardHolder: boolean;
-}
 
 const storedRound = object({ hasHeardHolder: boolean }, {
   round: object({

@@ -9,12 +9,9 @@
 import { createHash } from "node:crypto";
 import { type Application, isTcpServer } from "../config/mod.ts";
 import { FINGERPRINT_ENTRIES } from "./limits.ts";
-import type { VolumePlace } from "./messages.ts";
+import type { SetupState, VolumePlace } from "../volume_inventory.ts";
 import { isMountPoint } from "./mount_points.ts";
 import type { VolumeDisk } from "./volume_disk.ts";
-
-/** A volume is `new` until a first start changes its files, and `done` once a start succeeds. */
-export type SetupState = "new" | "unfinished" | "done";
 
 /**
  * Prefixes the fingerprint once a first start has begun. Any later change of the volume is

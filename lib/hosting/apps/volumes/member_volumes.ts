@@ -4,7 +4,7 @@ import type { Application } from "../config/mod.ts";
 import type { VolumeRecord, VolumeRecords } from "../records.ts";
 import { markSetupPending } from "./first_start.ts";
 import { linkVolume } from "./links.ts";
-import type { VolumePlace } from "./messages.ts";
+import type { VolumePlace } from "../volume_inventory.ts";
 import { otherUsersText, suitsUsers } from "./owners.ts";
 import { discardConverted } from "./replacement.ts";
 import { isCopyOf, isCopyOn, kindOf, type Marker, markerOf, named, pathOf } from "./rules.ts";

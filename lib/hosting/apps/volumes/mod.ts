@@ -14,7 +14,8 @@
  * | owns                                         | file                      |
  * |----------------------------------------------|---------------------------|
  * | when a directory is the volume               | `rules.ts`                |
- * | the members' replies; the marker's format    | `messages.ts`             |
+ * | validating the members' replies              | `replies.ts`              |
+ * | the marker's format                          | `marker_file.ts`          |
  * | a member's directories                       | `volume_disk.ts`          |
  * | swapping a restored copy in                  | `replacement.ts`          |
  * | the names of the copies that are set aside   | `previous.ts`             |
@@ -39,19 +40,18 @@ export { KEPT_VOLUMES, PREVIOUS_COPIES, VOLUME_VIEW_MS } from "./limits.ts";
 export { MemberVolumes, UnusableVolume } from "./member_volumes.ts";
 export type {
   Copy,
-  Inventory,
   PreviousCopy,
   PreviousPlace,
+  SetupState,
   VolumePlace,
-  VolumeRequest,
-} from "./messages.ts";
-export { parseOwners } from "./messages.ts";
+} from "../volume_inventory.ts";
 export * from "./moves.ts";
 export { type HomeInput, mismatchOn, type UsedVolume, usedVolumes } from "./home.ts";
 export { usersOf } from "./owners.ts";
 export * from "./placement.ts";
 export { previousOf } from "./previous.ts";
 export { discardRestored, stageRestored } from "./replacement.ts";
+export { parseOwners } from "./replies.ts";
 export * from "./rules.ts";
 export * from "./service.ts";
 export * from "./survey.ts";

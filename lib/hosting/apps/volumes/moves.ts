@@ -13,9 +13,9 @@ import { openStream, type Stream } from "../../../base/streams/mod.ts";
 import { newGeneration } from "../copies/mod.ts";
 import { DEPLOY_TICK_MS, MEMBER_SILENT_MS, VOLUME_CALL_MS } from "../limits.ts";
 import type { AppRecord, NamedMember, Replacement, VolumeRecord } from "../records.ts";
-import { VOLUMES_SERVICE } from "../data_services.ts";
+import { type VolumeRequest, VOLUMES_SERVICE } from "../data_services.ts";
 import { MOVE_IDLE_MS, VOLUME_ERROR_CHARACTERS } from "./limits.ts";
-import type { VolumePlace, VolumeRequest } from "./messages.ts";
+import type { VolumePlace } from "../volume_inventory.ts";
 import { isFromBackup } from "./replacement.ts";
 import { markerOf } from "./rules.ts";
 

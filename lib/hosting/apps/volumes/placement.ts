@@ -12,7 +12,8 @@ import {
 } from "../records.ts";
 import { type HomeInput, homeOf, strandedProgram } from "./home.ts";
 import { KEPT_VOLUMES } from "./limits.ts";
-import type { VolumePlace, VolumeRequest } from "./messages.ts";
+import type { VolumePlace } from "../volume_inventory.ts";
+import type { VolumeRequest } from "../data_services.ts";
 import { convertCommand, otherUsersText, ownersFor, suitsUsers } from "./owners.ts";
 import { kindOf, named, pathOf } from "./rules.ts";
 import { copyOn, eligibleHosts, namesOf, type VolumeHost } from "./survey.ts";

@@ -5,7 +5,7 @@
 import { isoTime } from "../../../base/core/mod.ts";
 import { undatedCopyIn, undatedDirectoryOf } from "../../../base/migrations/volumes/mod.ts";
 import { timeOfCopyId } from "../protocol/mod.ts";
-import type { PreviousPlace, VolumePlace } from "./messages.ts";
+import type { PreviousPlace, VolumePlace } from "../volume_inventory.ts";
 
 /** Captures the volume and the id. A standby adds a suffix that says why it kept the copy. */
 const PREVIOUS = /^([^.]+)\.previous-(\d{8}T\d{6}Z(?:-emptied|-crash)?)$/;

@@ -1,6 +1,6 @@
 /** A member's part in a `Replacement`. */
 import { keepHalfSwappedCopy, withCopyId } from "../../../base/migrations/volumes/mod.ts";
-import type { VolumePlace } from "./messages.ts";
+import type { VolumePlace } from "../volume_inventory.ts";
 import { previousOf } from "./previous.ts";
 import type { Marker } from "./rules.ts";
 import type { VolumeDisk } from "./volume_disk.ts";

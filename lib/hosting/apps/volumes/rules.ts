@@ -4,9 +4,9 @@ import { copyOf } from "../copies/mod.ts";
 import type { VolumeOptions } from "../config/mod.ts";
 import type { VolumeKind } from "../protocol/mod.ts";
 import type { VolumeRecord, VolumeRecords } from "../records.ts";
+import type { Marker } from "../volume_inventory.ts";
 
-/** What a directory says about itself. */
-export type Marker = Pick<VolumeRecord, "id" | "epoch" | "hasImageUsers">;
+export type { Marker };
 
 /** The marker of a volume's copies, without the other fields of its record. */
 export function markerOf({ id, epoch, hasImageUsers }: Marker): Marker {

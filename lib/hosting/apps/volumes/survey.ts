@@ -4,16 +4,11 @@ import type { MemberCalls } from "../../../base/rpc/mod.ts";
 import type { CopyHost } from "../copies/mod.ts";
 import { type Application, programsOf } from "../config/mod.ts";
 import { type AppRecord, isAdmitted, type NamedMember } from "../records.ts";
-import { VOLUMES_SERVICE } from "../data_services.ts";
+import { type VolumeRequest, VOLUMES_SERVICE } from "../data_services.ts";
 import { isEligible } from "../placement/mod.ts";
 import { VOLUME_CALL_MS } from "../limits.ts";
-import {
-  type Copy,
-  parseInventory,
-  type PreviousCopy,
-  type VolumePlace,
-  type VolumeRequest,
-} from "./messages.ts";
+import type { Copy, PreviousCopy, VolumePlace } from "../volume_inventory.ts";
+import { parseInventory } from "./replies.ts";
 
 /** A member that accepts deploys. */
 export interface VolumeHost extends NamedMember, CopyHost {

@@ -18,7 +18,7 @@ import {
   type VolumeRecord,
 } from "../records.ts";
 import { strandedProgram } from "./home.ts";
-import type { VolumePlace } from "./messages.ts";
+import type { VolumePlace } from "../volume_inventory.ts";
 import { convertCommand, otherUsersText, suitsUsers } from "./owners.ts";
 import { isCopyOn, named, pathOf } from "./rules.ts";
 import { copyOn, eligibleHosts, namesOf, previousOn, type VolumeHost } from "./survey.ts";
