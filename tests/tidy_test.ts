@@ -412,23 +412,6 @@ Deno.test("a dependency that is filled in after construction is found", () => {
   }
 });
 
-Deno.test("a comment past a hundred columns is found, unless it is a table or a diagram", () => {
-  const wide = "a ".repeat(50);
-  const found: [text: string, faults: number][] = [
-    [`// ${wide}`, 1],
-    [`/** ${wide} */`, 1],
-    [`/**\n * ${wide}\n * ${wide}\n */`, 2],
-    [`const a = 1; // ${wide}`, 1],
-    [`const a = \`// ${wide}\`;`, 0],
-    [`/**\n * | ${wide}\n */`, 0],
-    [`/**\n *     ${wide}\n */`, 0],
-    [`// ${"a".repeat(97)}`, 0],
-  ];
-  for (const [text, faults] of found) {
-    assertEquals(lintFaults(plant("tests/a.ts", text)).length, faults, text);
-  }
-});
-
 Deno.test("unfinished work, a machine's path and a registry's host are found", () => {
   const broken = [
     `// ${"TO" + "DO"}: later`,

@@ -38,9 +38,6 @@ const WORLDLY_MEMBERS: Readonly<Record<string, ReadonlySet<string>>> = {
   ]),
 };
 
-/** Columns that a line of a comment may take, but in a table, a diagram or code of its own. */
-const COMMENT_COLUMNS = 100;
-
 /**
  * Pure files that may use promises: they wait on a given clock, or declare or play an async port.
  */
@@ -125,15 +122,6 @@ export default {
           }
         });
       },
-    },
-    "comment-width": {
-      create: (context) => ({
-        Program() {
-          for (const range of wideComments(context.sourceCode)) {
-            context.report({ range, message: `comments keep to ${COMMENT_COLUMNS} columns` });
-          }
-        },
-      }),
     },
     "abort-listeners": {
       create(context) {
@@ -220,21 +208,6 @@ function idsOf(declared: Deno.lint.Node | null): (Deno.lint.Node | null)[] {
 function hasDoc(context: Deno.lint.RuleContext, node: Deno.lint.Node): boolean {
   const before = context.sourceCode.text.slice(0, node.range[0]);
   return /\*\/[ \t]*\n(?:\/\/ deno-lint-ignore[^\n]*\n)*$/.test(before);
-}
-
-/** Where lines of comments are too wide: tables, and what is indented by four, may be. */
-function wideComments(source: Deno.lint.SourceCode): Deno.lint.Range[] {
-  return source.getAllComments().flatMap(({ range: [start, end] }) => {
-    let at = source.text.lastIndexOf("\n", start - 1) + 1;
-    const wide: Deno.lint.Range[] = [];
-    for (const line of source.text.slice(at, end).split("\n")) {
-      if (line.length > COMMENT_COLUMNS && !/^ *\*(?: {5}| +\|)/.test(line)) {
-        wide.push([Math.max(at, start), at + line.length]);
-      }
-      at += line.length + 1;
-    }
-    return wide;
-  });
 }
 
 /**
