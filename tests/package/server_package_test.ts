@@ -23,7 +23,7 @@ const ON_LINUX = { ignore: Deno.build.os !== "linux" };
 
 Deno.test("an archive reads back as written, and a truncated one is refused", () => {
   const entry = fc.tuple(fc.stringMatching(/^\w{1,9}(\/\w{1,9}){0,3}$/), fc.nat(4), fc.nat(1));
-  for (const entries of fc.sample(fc.array(entry), { seed: 1, numRuns: 100 })) {
+  for (const entries of fc.sample(fc.array(entry, { minLength: 1 }), { seed: 1, numRuns: 100 })) {
     const files = new Map(
       entries.map(([path, a, b]) => [path, new Uint8Array(256 * a + b).fill(a)]),
     );

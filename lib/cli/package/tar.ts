@@ -30,7 +30,7 @@ export function packTar(
 /**
  * Reads the regular files of a gzipped archive.
  *
- * @throws {Error} if it is damaged or too large.
+ * @throws {Error} if it is empty, damaged or too large.
  */
 export function unpackTar(archive: Uint8Array): Map<string, Uint8Array> {
   const parser = new Parser({ strict: true });
@@ -42,6 +42,8 @@ export function unpackTar(archive: Uint8Array): Map<string, Uint8Array> {
     if (event.type !== "entry" || event.entry.type !== "File") continue;
     files.set(event.entry.path, tar.subarray(parser.offset, parser.offset + event.entry.size));
   }
+  // `position` is the end of the last entry. The parser does not require the marker after it.
+  if (parser.offset <= parser.position) throw new Error("the archive is cut short");
   return files;
 }
 
