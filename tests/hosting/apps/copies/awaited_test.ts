@@ -39,6 +39,7 @@ async function outcomeOf(
     const problem = states.includes("primary") ? undefined : "it has no primary";
     return {
       notes: [],
+      placement: [],
       volumes: [{ problem, replication: { wanted: 3, copies, warnings: [], phase } }],
     };
   };
