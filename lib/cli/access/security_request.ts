@@ -5,12 +5,15 @@ import {
   type JsonObject,
   retry,
 } from "../../base/core/mod.ts";
+import type { ReplyIn } from "../../base/core/shapes/mod.ts";
 import { Doubt, mayBeDone } from "../../cluster/state/access/mod.ts";
 import { ELECTION_RETRY_MS } from "../limits.ts";
+import {
+  type ADMIN_OPERATIONS,
+  SECURITY,
+  type SecurityRequest,
+} from "../../cluster/security/operations/mod.ts";
 import { type ClusterAccess, type ClusterTarget, withConnection } from "./with_client.ts";
-
-/** The security administration service, which every voter offers. */
-export const SECURITY_SERVICE = "muster.security";
 
 /** The errors of an election, or of a member that stops or fails. */
 export const ELECTION_CODES: ReadonlySet<string> = new Set([
@@ -37,14 +40,18 @@ export interface SecuredRequest {
  *
  * @throws {ClusterError} `FORBIDDEN` without an admin token, `NOT_SECURED` on an unsecured cluster.
  */
-export function askSecurity(target: ClusterTarget, body: JsonObject): Promise<JsonObject> {
-  return askSecured(target, {
-    service: SECURITY_SERVICE,
-    body: body as Json,
-    lack: "it has no tokens or CA",
-    isRepeatable: ["token-list", "role-list", "role-put", "ca-status"].includes(String(body["op"])),
-    wholeMs: target.timeoutMs,
-  });
+export function askSecurity<Op extends SecurityRequest["op"]>(
+  target: ClusterTarget,
+  request: SecurityRequest & { op: Op },
+): Promise<ReplyIn<typeof ADMIN_OPERATIONS[Op]>> {
+  return SECURITY.call<Op>(request, (service, body) =>
+    askSecured(target, {
+      service,
+      body,
+      lack: "it has no tokens or CA",
+      isRepeatable: ["token-list", "role-list", "role-put", "ca-status"].includes(request.op),
+      wholeMs: target.timeoutMs,
+    }));
 }
 
 /**

@@ -1,4 +1,4 @@
-import { isJsonObject, type JsonObject } from "../../base/core/mod.ts";
+import type { JsonObject } from "../../base/core/mod.ts";
 import type { Command } from "../command.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
 import { CLIENT_FLAGS, durationOf } from "../arguments/flag_values.ts";
@@ -7,6 +7,7 @@ import { targetOf } from "../access/with_client.ts";
 import { hostTokenLines } from "../output/host_tokens.ts";
 import { secretLines } from "../output/secret_names.ts";
 import { formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
+import type { AuthorityView, HostTokens } from "../../cluster/security/operations/mod.ts";
 
 /** `muster ca`: the authority that signs the members' certificates, and its replacement. */
 export const caCommand: Command = {
@@ -42,20 +43,22 @@ export const caCommand: Command = {
     if (args.isOn("stolen") && (!args.isOn("rotate") || args.isOn("export"))) {
       throw new UsageError("--stolen needs --rotate, and prints a token, so omit --export");
     }
-    const body: JsonObject = args.isOn("rotate")
-      ? { op: "ca-rotate", overMs: durationOf(args, "over") ?? 0, isStolen: args.isOn("stolen") }
-      : { op: "ca-status" };
-    const view = await askSecurity(targetOf(args, context), body);
+    const target = targetOf(args, context);
+    const view: AuthorityView & HostTokens & JsonObject = args.isOn("rotate")
+      ? await askSecurity(target, {
+        op: "ca-rotate",
+        overMs: durationOf(args, "over") ?? 0,
+        isStolen: args.isOn("stolen"),
+      })
+      : await askSecurity(target, { op: "ca-status" });
     for (const line of hostTokenLines(view)) context.output.err(line);
     if (args.isOn("export")) {
-      const all = Array.isArray(view["authorities"]) ? view["authorities"] : [];
-      const texts = all.filter(isJsonObject).map(({ certificate }) => String(certificate).trim());
-      context.output.out(texts.join("\n"));
+      context.output.out(view.authorities.map(({ certificate }) => certificate.trim()).join("\n"));
       return EXIT.done;
     }
     if (args.isOn("json")) context.output.out(jsonLine(view));
-    else if (typeof view["admin"] === "string") {
-      context.output.out(view["admin"]);
+    else if (view.admin !== undefined) {
+      context.output.out(view.admin);
       context.output.err(
         "This will be the only valid token: log in with it (muster login), and reissue the " +
           "others. muster ca shows the progress",
@@ -65,14 +68,11 @@ export const caCommand: Command = {
       for (const line of secretLines(heading, view["secrets"])) context.output.err(line);
       if (typeof view["backups"] === "string") context.output.err(sanitize(view["backups"]));
     } else {
-      const all = Array.isArray(view["authorities"])
-        ? view["authorities"].filter(isJsonObject)
-        : [];
-      const rows = all.map(({ pin, signs }) => [String(pin).slice(0, 12), signs ? "yes" : "no"]);
+      const { authorities, step, awaited } = view;
+      const rows = authorities.map(({ pin, signs }) => [pin.slice(0, 12), signs ? "yes" : "no"]);
       context.output.out(formatTable([["AUTHORITY", "SIGNS"], ...rows]));
-      const awaited = Array.isArray(view["awaited"]) ? view["awaited"].map(String) : [];
-      if (view["step"] !== null) {
-        const what = view["step"] === "announced" ? "trust the new CA" : "get new certificates";
+      if (step !== null) {
+        const what = step === "announced" ? "trust the new CA" : "get new certificates";
         context.output.out(
           awaited.length === 0
             ? "The CA is being rotated: almost done"

@@ -3,8 +3,9 @@ import {
   type CertificateView,
   CERTS_REQUEST_MS,
   CERTS_SERVICE,
+  type CertsRequest,
 } from "../../hosting/certificates/mod.ts";
-import { type Json, readPem } from "../../base/core/mod.ts";
+import { readPem } from "../../base/core/mod.ts";
 import { askSecured } from "../access/security_request.ts";
 import { targetOf } from "../access/with_client.ts";
 import { CLIENT_FLAGS, timeoutOf } from "../arguments/flag_values.ts";
@@ -84,8 +85,8 @@ const setupCommand: Command = {
     const view = await ask(args, context, {
       op: "setup",
       email,
-      directory,
-      directoryCa,
+      ...directory !== undefined && { directory },
+      ...directoryCa !== undefined && { directoryCa },
       reset: args.isOn("reset"),
     });
     if (view.warning && !args.isOn("json")) context.output.err(`muster: ${sanitize(view.warning)}`);
@@ -119,16 +120,17 @@ function cellsOf(view: CertificateView, now: number): string[] {
   return [host, apps.join(", ") || "-", state, relative(expiresAt), next].map(sanitize);
 }
 
-async function ask(
+function ask(
   args: ParsedArguments,
   context: CommandContext,
-  body: object,
+  request: CertsRequest,
 ): Promise<CertificatesView> {
-  return await askSecured(targetOf(args, context), {
-    service: CERTS_SERVICE,
-    body: body as Json,
-    lack: "it cannot store certificates",
-    isRepeatable: true,
-    wholeMs: timeoutOf(args) ?? CERTS_REQUEST_MS,
-  }) as unknown as CertificatesView;
+  return CERTS_SERVICE.call(request, (service, body) =>
+    askSecured(targetOf(args, context), {
+      service,
+      body,
+      lack: "it cannot store certificates",
+      isRepeatable: true,
+      wholeMs: timeoutOf(args) ?? CERTS_REQUEST_MS,
+    }));
 }

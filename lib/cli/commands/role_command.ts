@@ -1,4 +1,3 @@
-import { isJsonObject, readListing } from "../../base/core/mod.ts";
 import { isPrivileged, lacksName } from "../../cluster/security/rules/mod.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import type { Command } from "../command.ts";
@@ -8,6 +7,7 @@ import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import { askSecurity } from "../access/security_request.ts";
 import { targetOf } from "../access/with_client.ts";
 import { formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
+import { listTokens } from "../access/tokens.ts";
 
 /** `muster role [NAME [RULE…]]`: lists, defines or deletes roles. */
 export const roleCommand: Command = {
@@ -31,7 +31,7 @@ export const roleCommand: Command = {
     const isDeleted = args.isOn("delete");
     if (name !== undefined && (rules.length > 0 || isDeleted)) {
       if (isDeleted && rules.length > 0) throw new UsageError("--delete takes a name and no rule");
-      const body = { op: "role-put", name, rules: isDeleted ? null : rules };
+      const body = { op: "role-put", name, rules: isDeleted ? null : rules } as const;
       const answer = await askSecurity(targetOf(args, context), body);
       const done = isDeleted ? "is gone" : `allows ${rules.join(", ")}`;
       context.output.out(args.isOn("json") ? jsonLine(answer) : `${name} ${done}`);
@@ -41,17 +41,14 @@ export const roleCommand: Command = {
       return EXIT.done;
     }
     const { roles } = await askSecurity(targetOf(args, context), { op: "role-list" });
-    const all = Object.entries(isJsonObject(roles) ? roles : {});
+    const all = Object.entries(roles);
     const shown = name === undefined ? all : all.filter(([each]) => each === name);
     if (shown.length === 0) {
       throw new UsageError(`There is no role "${name}": muster role lists all`);
     }
     if (args.isOn("json")) context.output.out(jsonLine(Object.fromEntries(shown)));
     else {
-      const rows = shown.map(([role, allowed]) => [
-        sanitize(role),
-        sanitize((Array.isArray(allowed) ? allowed : []).join(" ")),
-      ]);
+      const rows = shown.map(([role, allowed]) => [sanitize(role), sanitize(allowed.join(" "))]);
       const { columns } = context.output;
       context.output.out(formatTable([["ROLE", "ALLOWS"], ...rows], [], { columns, wrap: 1 }));
     }
@@ -71,10 +68,7 @@ async function warningsOf(
   );
   if (!rules.some(isPrivileged)) return warnings;
   // The change may have taken away the caller's own right to list tokens.
-  const { tokens = [] } = await readListing(
-    "tokens",
-    (page) => askSecurity(targetOf(args, context), { op: "token-list", ...page }),
-  ).catch(() => ({})) as { tokens?: { id: string; kind: string; roles: string[] }[] };
+  const { tokens } = await listTokens(targetOf(args, context)).catch(() => ({ tokens: [] }));
   const ids = tokens.filter(({ kind, roles }) => kind === "client" && roles.includes(role))
     .map(({ id }) => id);
   return ids.length === 0 ? warnings : [

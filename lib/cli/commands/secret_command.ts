@@ -1,4 +1,4 @@
-import { type Json, messageOf, parseEnvFile, REGISTRY_LOGIN } from "../../base/core/mod.ts";
+import { messageOf, parseEnvFile, REGISTRY_LOGIN } from "../../base/core/mod.ts";
 import { Doubt } from "../../cluster/state/access/mod.ts";
 import {
   checkSecretName,
@@ -113,10 +113,7 @@ const listCommand: Command = {
   arguments: [0, 1],
   async run(args, context) {
     const [app] = args.positionals;
-    const answer = await askSecrets<{ secrets: SecretView[]; lost?: Json }>(args, context, {
-      op: "list",
-      app,
-    });
+    const answer = await askSecrets(args, context, { op: "list", ...app !== undefined && { app } });
     const { output, ports } = context;
     const now = ports().clock.wallTime();
     const rows = answer.secrets.map((secret) =>
@@ -147,11 +144,7 @@ const deleteCommand: Command = {
   arguments: [2, 2],
   async run(args, context) {
     const [app = "", name = ""] = args.positionals;
-    const answer = await askSecrets<Partial<SecretsSet>>(args, context, {
-      op: "delete",
-      app,
-      name,
-    });
+    const answer = await askSecrets(args, context, { op: "delete", app, name });
     const { output } = context;
     if (!args.isOn("json")) output.out(`deleted ${name} of ${app}`);
     const rolled = answer.rolling?.length
@@ -202,13 +195,7 @@ async function setAndRoll(
   await checkRegistryLogin(values[REGISTRY_LOGIN]);
   for (const warning of secretWarnings(values)) output.err(warning);
   const doubt = new Doubt();
-  const reply = await askSecrets<SecretsSet>(
-    args,
-    context,
-    { op: "set", app, values },
-    undefined,
-    doubt,
-  );
+  const reply = await askSecrets(args, context, { op: "set", app, values }, undefined, doubt);
   // An earlier attempt may have stored the values that the last one found unchanged.
   const set = doubt.isUnknown ? { ...reply, changed: Object.keys(values) } : reply;
   for (const warning of set.warnings ?? []) output.err(`Warning: ${sanitize(warning)}`);

@@ -6,7 +6,7 @@ import type { ParsedArguments } from "../arguments/flags.ts";
 import { askSecurity } from "../access/security_request.ts";
 import { targetOf } from "../access/with_client.ts";
 import { formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
-import { type JsonObject, messageOf, type Millis, parsePeriod } from "../../base/core/mod.ts";
+import { messageOf, type Millis, parsePeriod } from "../../base/core/mod.ts";
 import {
   createToken,
   listTokens,
@@ -114,13 +114,10 @@ async function optionsOf(args: ParsedArguments, context: CommandContext): Promis
     return { kind, uses: uses === 0 ? null : uses ?? 1, lifeMs: lifeMs ?? JOIN_LIFE_MS };
   }
   if (uses !== undefined) throw new UsageError("--uses applies only to join tokens");
-  const reply = await askSecurity(targetOf(args, context), { op: "role-list" });
-  const known = reply["roles"] as JsonObject;
-  const privileged = roles.flatMap((role) =>
-    Object.hasOwn(known, role) ? known[role] as string[] : []
-  )
+  const { roles: known } = await askSecurity(targetOf(args, context), { op: "role-list" });
+  const privileged = roles.flatMap((role) => Object.hasOwn(known, role) ? known[role] ?? [] : [])
     .filter(isPrivileged);
-  // Earlier versions stored such rules.
+  // `role` refuses such a rule, but a stored role may have one.
   const fault = scopeFault(privileged);
   if (fault !== undefined) throw new UsageError(`${sanitize(fault)}; define the role again`);
   const kind = privileged.length > 0 ? "admin" : "client";
@@ -135,8 +132,8 @@ const tokenListCommand: Command = {
   examples: [["muster token list", "secrets are never shown"]],
   arguments: [0, 0],
   async run(args, context) {
-    const { tokens, reply } = await listTokens(targetOf(args, context));
-    if (args.isOn("json")) context.output.out(jsonLine(reply));
+    const { tokens } = await listTokens(targetOf(args, context));
+    if (args.isOn("json")) context.output.out(jsonLine({ tokens }));
     else {
       const rows = tokens.map(rowOf);
       const fit = { columns: context.output.columns, leaveOut: [2, 3], wrap: 4 };

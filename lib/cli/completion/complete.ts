@@ -11,14 +11,14 @@ import { type ClusterAccess, withClient } from "../access/with_client.ts";
 import { commandWords, flagWords, type Word } from "./known_words.ts";
 import { type LastWord, readTyped } from "./typed_words.ts";
 import type { WordKind } from "./usage_places.ts";
-import { isJsonObject, type JsonObject, LIST_ENTRIES, readListing } from "../../base/core/mod.ts";
+import { type JsonObject, LIST_ENTRIES, readListing } from "../../base/core/mod.ts";
 import { type AppReply, APPS_SERVICE, DEPLOYS_TAG } from "../../hosting/apps/protocol/mod.ts";
 import { QUEUE_SERVICE } from "../../messaging/queues/protocol/mod.ts";
 import type { MemberView } from "../../base/wire/mod.ts";
 import { askState } from "../../messaging/client/mod.ts";
 import { clusterLocks, clusterPrograms } from "../../messaging/client/surveys/mod.ts";
 import { readMembersView } from "../output/members_table.ts";
-import { SECURITY_SERVICE } from "../access/security_request.ts";
+import { SECURITY } from "../../cluster/security/operations/mod.ts";
 
 /** The kinds that the shell completes. They are sent as an empty word with this summary. */
 const OF_THE_SHELL: readonly WordKind[] = ["files", "shell commands"];
@@ -140,16 +140,13 @@ const CLUSTER_WORDS: Partial<Readonly<Record<WordKind, Ask>>> = {
     }));
   },
   roles: async ({ client, timeoutMs }) => {
-    const answer = await client.call({
-      service: SECURITY_SERVICE,
-      body: { op: "role-list" },
-      node: client.node.id,
-      timeoutMs,
-    });
-    const roles = isJsonObject(answer) && isJsonObject(answer["roles"]) ? answer["roles"] : {};
+    const { roles } = await SECURITY.call(
+      { op: "role-list" },
+      (service, body) => client.call({ service, body, node: client.node.id, timeoutMs }),
+    );
     return Object.entries(roles).map(([text, allows]) => ({
       text,
-      summary: Array.isArray(allows) ? allows.join(" ") : "",
+      summary: allows.join(" "),
     }));
   },
   apps: async ({ client, timeoutMs }) => {

@@ -1,15 +1,14 @@
-import type { JsonObject } from "../../base/core/mod.ts";
-import { readTokens, type TokenView } from "../access/tokens.ts";
+import type { HostTokens, TokenView } from "../../cluster/security/operations/mod.ts";
 import { sanitize } from "../terminal/mod.ts";
 
 /**
  * Formats the reply to a member's removal or a CA rotation: which tokens stored on removed hosts
  * were revoked, and which are still valid and must be revoked by the user.
  */
-export function hostTokenLines({ revokedTokens, keptTokens }: JsonObject): string[] {
-  const revoked = readTokens(revokedTokens)
+export function hostTokenLines({ revokedTokens = [], keptTokens = [] }: HostTokens): string[] {
+  const revoked = revokedTokens
     .map((token) => `Revoked the ${titleOf(token)}, which a removed host had`);
-  const kept = readTokens(keptTokens).map((token) => {
+  const kept = keptTokens.map((token) => {
     const firstStep = token.kind === "admin"
       ? "log in with another (muster token create --role admin)"
       : "give the machines that need it another";

@@ -1,7 +1,13 @@
 /** Sends requests about secrets, and follows the rollout that restarts the programs using them. */
 import { ClusterError, type Json, retry } from "../../base/core/mod.ts";
 import { Doubt } from "../../cluster/state/access/mod.ts";
-import { SECRET_REQUEST_MS, SECRETS_SERVICE, type SecretsSet } from "../../hosting/secrets/mod.ts";
+import {
+  SECRET_REQUEST_MS,
+  SECRETS_SERVICE,
+  type SecretsReply,
+  type SecretsRequest,
+  type SecretsSet,
+} from "../../hosting/secrets/mod.ts";
 import { askSecured, ELECTION_CODES } from "../access/security_request.ts";
 import { targetOf } from "../access/with_client.ts";
 import { timeoutOf } from "../arguments/flag_values.ts";
@@ -72,16 +78,13 @@ async function awaitRollout(
   set: SecretsSet,
 ): Promise<Pick<SecretsSet, "behind">> {
   const { clock } = context.ports();
-  const versions = Object.fromEntries(set.rolling.map((name) => [name, set.versions[name]]));
+  const versions = Object.fromEntries(
+    Object.entries(set.versions).filter(([name]) => set.rolling.includes(name)),
+  );
   const deadline = clock.now() + (timeoutOf(args) ?? Infinity);
   const shouldRetry = (error: unknown) => TRANSIENT_CODES.has(ClusterError.from(error).code);
   const poll = () =>
-    askSecrets<{ isLive: boolean; behind?: string[] }>(
-      args,
-      context,
-      { op: "rolled", app, versions },
-      deadline - clock.now(),
-    );
+    askSecrets(args, context, { op: "rolled", app, versions }, deadline - clock.now());
   try {
     while (true) {
       const giveUpAt = Math.min(deadline, clock.now() + ROLL_UNSEEN_MS);
@@ -101,21 +104,22 @@ async function awaitRollout(
 }
 
 /** Sends a request to the secrets service. For `doubt`, see `askSecured`. */
-export function askSecrets<Reply>(
+export function askSecrets<Op extends SecretsRequest["op"]>(
   args: ParsedArguments,
   context: CommandContext,
-  body: object,
+  request: SecretsRequest & { op: Op },
   withinMs = timeoutOf(args) ?? Infinity,
   doubt = new Doubt(),
-): Promise<Reply> {
-  const { op } = body as { op: string };
-  return askSecured(targetOf(args, context), {
-    service: SECRETS_SERVICE,
-    body: body as Json,
-    lack: "it cannot store secrets",
-    isRepeatable: op !== "delete",
-    wholeMs: Math.max(1, Math.min(withinMs, SECRET_REQUEST_MS)),
-  }, doubt).catch((error) => {
-    throw op === "set" ? doubt.explain(error) : error;
-  }) as Promise<Reply>;
+): Promise<SecretsReply<Op>> {
+  const send = (service: string, body: Json) =>
+    askSecured(targetOf(args, context), {
+      service,
+      body,
+      lack: "it cannot store secrets",
+      isRepeatable: request.op !== "delete",
+      wholeMs: Math.max(1, Math.min(withinMs, SECRET_REQUEST_MS)),
+    }, doubt);
+  return SECRETS_SERVICE.call<Op>(request, send).catch((error) => {
+    throw request.op === "set" ? doubt.explain(error) : error;
+  });
 }

@@ -12,9 +12,8 @@ import {
   type JsonObject,
   parseTypedAddress,
 } from "../../base/core/mod.ts";
-import { parseToken } from "../../cluster/security/rules/mod.ts";
+import { parseToken, SECURITY_SERVICE } from "../../cluster/security/rules/mod.ts";
 import { readContexts, writeContexts } from "../access/contexts.ts";
-import { SECURITY_SERVICE } from "../access/security_request.ts";
 import { voterAddresses } from "../access/voter_addresses.ts";
 import { withToken } from "../access/with_token.ts";
 import type { CommandContext } from "../context.ts";

@@ -14,10 +14,9 @@ import {
   REDIAL_MS,
   sleep,
 } from "../../base/core/mod.ts";
-import type { Token } from "../../cluster/security/rules/mod.ts";
+import { SECURITY_SERVICE, type Token } from "../../cluster/security/rules/mod.ts";
 import type { NodeEvent } from "../../base/wire/mod.ts";
 import { findLogin, type Login } from "../access/find_login.ts";
-import { SECURITY_SERVICE } from "../access/security_request.ts";
 import { withToken } from "../access/with_token.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import type { CommandContext } from "../context.ts";

@@ -1,15 +1,70 @@
-import type { Json, JsonObject, Millis, NodeId } from "../../base/core/mod.ts";
+import type { Json, Millis, NodeId } from "../../base/core/mod.ts";
+import {
+  array,
+  integer,
+  openObject,
+  reply,
+  type ReplyIn,
+  type RequestOf,
+  string,
+  tableService,
+  unchecked,
+} from "../../base/core/shapes/mod.ts";
 import type { MemberCalls } from "../../base/rpc/mod.ts";
 import type { LeaderCalls } from "../state/mod.ts";
+import type { SealRecord } from "./authority_keys.ts";
+import { ADMISSION_REQUEST, type Admitted, RENEWAL_REQUEST } from "./certificate_issuer.ts";
+import type { KnownToken } from "./client_sessions.ts";
+import { ADMIN_OPERATIONS, type HostTokens } from "./operations/mod.ts";
+import type { MemberRemoval, Policy } from "./policy_keeper.ts";
 import { ADMIT_TIMEOUT_MS } from "./rules/mod.ts";
 
-/** The service for all members: admission, renewal, the policy and token lookups. */
-export const ADMISSION_SERVICE = "muster.admission";
-/** The service for voters only: CA keys, tokens and removals. */
-export const AUTHORITY_SERVICE = "muster.authority";
+const strings = array(string, Number.MAX_SAFE_INTEGER);
 
-/** Operations that any member may call and retry. The others are for voters, and not retried. */
-const FOR_ALL: ReadonlySet<unknown> = new Set(["admit", "renew", "policy", "known-tokens"]);
+/** Operations that any member may call and retry. */
+const MEMBER_OPERATIONS = {
+  admit: { request: ADMISSION_REQUEST, reply: reply<Admitted & { readonly proof: string }>() },
+  renew: { request: RENEWAL_REQUEST, reply: reply<Admitted>() },
+  policy: {
+    request: openObject({ since: integer(0), epoch: integer(0), signer: string }),
+    reply: reply<Policy>(),
+  },
+  "known-tokens": {
+    request: openObject({ ids: strings }),
+    reply: reply<{ known: KnownToken[] }>(),
+  },
+};
+
+/** Operations for voters only, which are not retried. */
+const VOTER_OPERATIONS = {
+  ...ADMIN_OPERATIONS,
+  seal: { request: openObject({}), reply: reply<{ keys: string[] }>() },
+  "take-seal": {
+    request: openObject({ keys: strings }, {
+      authority: openObject<SealRecord>({ pin: string, seal: string, sealedKey: string }),
+    }),
+    reply: reply<Record<string, never>>(),
+  },
+  remove: {
+    request: openObject({ node: string }, { principal: unchecked<string | null>() }),
+    reply: reply<MemberRemoval & HostTokens>(),
+  },
+  "self-issued": { request: openObject({ chain: strings }), reply: reply<Record<string, never>>() },
+};
+
+/** The service for all members: admission, renewal, the policy and token lookups. */
+export const ADMISSION = tableService("muster.admission", { from: "member" }, MEMBER_OPERATIONS);
+/** The service for voters only: CA keys, tokens and removals. */
+export const AUTHORITY = tableService("muster.authority", { from: "voter" }, VOTER_OPERATIONS);
+
+/** A request that any member may make. */
+export type MemberRequest = RequestOf<typeof ADMISSION>;
+/** A request that only a voter may make. */
+export type VoterRequest = RequestOf<typeof AUTHORITY>;
+/** The reply to one. */
+export type VoterReply = ReplyIn<typeof VOTER_OPERATIONS[VoterRequest["op"]]>;
+
+type Operations = typeof MEMBER_OPERATIONS & typeof VOTER_OPERATIONS;
 
 /** Calls the security services of the master and other members. */
 export class AdmissionCalls {
@@ -25,19 +80,23 @@ export class AdmissionCalls {
   }
 
   /** Calls the master. */
-  async leader(body: JsonObject, timeoutMs: Millis = ADMIT_TIMEOUT_MS): Promise<JsonObject> {
-    const isForAll = FOR_ALL.has(body["op"]);
-    const asked = [serviceOf(body), body as Json, timeoutMs, this.#signal, isForAll] as const;
-    return await this.#leader.call(...asked) as JsonObject;
+  async leader<Op extends keyof Operations>(
+    request: (MemberRequest | VoterRequest) & { op: Op },
+    timeoutMs: Millis = ADMIT_TIMEOUT_MS,
+  ): Promise<ReplyIn<Operations[Op]>> {
+    const isForAll = Object.hasOwn(MEMBER_OPERATIONS, request.op);
+    const { name } = isForAll ? ADMISSION : AUTHORITY;
+    const reply = await this.#leader.call(name, request as Json, timeoutMs, this.#signal, isForAll);
+    return reply as ReplyIn<Operations[Op]>;
   }
 
-  /** Calls a member; `undefined` on any failure. */
-  async member(node: NodeId, body: JsonObject): Promise<JsonObject | undefined> {
-    const request = { service: serviceOf(body), body: body as Json, signal: this.#signal };
-    return await this.#rpc.call(node, request).catch(() => undefined) as JsonObject | undefined;
+  /** Calls a voter; `undefined` on any failure. */
+  member<Op extends keyof typeof VOTER_OPERATIONS>(
+    node: NodeId,
+    request: VoterRequest & { op: Op },
+  ): Promise<ReplyIn<typeof VOTER_OPERATIONS[Op]> | undefined> {
+    const send = (service: string, body: Json) =>
+      this.#rpc.call(node, { service, body, signal: this.#signal });
+    return AUTHORITY.call<Op>(request, send).catch(() => undefined);
   }
-}
-
-function serviceOf({ op }: JsonObject): string {
-  return FOR_ALL.has(op) ? ADMISSION_SERVICE : AUTHORITY_SERVICE;
 }

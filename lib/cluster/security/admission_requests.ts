@@ -1,8 +1,7 @@
 import { ClusterError, type Message } from "../../base/core/mod.ts";
 import type { Connection, MessageHandler, Messages } from "../../base/transport/mod.ts";
 import { errorMessage, numberOf } from "../../base/wire/mod.ts";
-import type { AdmissionCalls } from "./admission_calls.ts";
-import { parseAdmission, parseRenewal, type RenewalRequest } from "./certificate_issuer.ts";
+import { ADMISSION, type AdmissionCalls, type MemberRequest } from "./admission_calls.ts";
 import { ADMIT, RENEW } from "./ask_admission.ts";
 import { ADMISSIONS_AT_ONCE } from "./rules/mod.ts";
 import type { WrongTokens } from "./wrong_tokens.ts";
@@ -53,8 +52,8 @@ export class AdmissionRequests {
         connection.send({ type, ...number, voters: await this.#votersFor(message["token"]) });
         return;
       }
-      const wish = type === ADMIT ? parseAdmission(message) : renewalOf(connection, message);
-      const answer = await this.#calls.leader({ ...wish, op: type });
+      const request = type === ADMIT ? admissionOf(message) : renewalOf(connection, message);
+      const answer = await this.#calls.leader(request);
       connection.send({ ...answer, type, ...number });
     } catch (error) {
       const isWrong = error instanceof ClusterError && error.code === "TOKEN_INVALID";
@@ -68,14 +67,20 @@ export class AdmissionRequests {
   }
 }
 
+/** Passes on only the known fields of a stranger's message. */
+function admissionOf({ token, proof, node, request }: Message): MemberRequest {
+  return ADMISSION.parse({ op: "admit", token, proof, node, request });
+}
+
 /**
  * Requires the member's expired certificate on the link. Otherwise anyone could make the master
  * verify signatures.
  */
-function renewalOf({ link: { standing } }: Connection, message: Message): RenewalRequest {
-  const wish = parseRenewal(message);
+function renewalOf({ link: { standing } }: Connection, message: Message): MemberRequest {
+  const { node, request, key, signature } = message;
+  const wish = ADMISSION.parse({ op: "renew", node, request, key, signature });
   const shown = standing !== undefined && "identity" in standing ? standing.identity.id : undefined;
-  if (shown === wish.node) return wish;
+  if (shown === node) return wish;
   const reason = "To renew a certificate, a member must present its current one";
   throw new ClusterError("UNAUTHENTICATED", reason);
 }

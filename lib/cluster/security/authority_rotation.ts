@@ -2,7 +2,6 @@ import {
   type Clock,
   ClusterError,
   type ClusterId,
-  type JsonObject,
   type Millis,
   type NodeId,
   sleep,
@@ -27,6 +26,7 @@ import {
 import type { SecuredIdentity } from "./secured_identity.ts";
 import type { SecurityCommand } from "./security_commands.ts";
 import type { SecurityTable } from "./security_table.ts";
+import type { AuthorityView } from "./operations/mod.ts";
 
 /** The members that a CA rotation waits for. */
 export interface RotationMembers {
@@ -86,7 +86,7 @@ export class AuthorityRotation {
    * @throws {ClusterError} `NO_QUORUM` if too few voters took the key; `BAD_REQUEST` during another
    * rotation, unless `isStolen` interrupts a normal one.
    */
-  async begin(cluster: ClusterId, overMs: Millis, isStolen: boolean): Promise<JsonObject> {
+  async begin(cluster: ClusterId, overMs: Millis, isStolen: boolean): Promise<AuthorityView> {
     const { cryptography, keys } = this.#identity;
     if (isStolen) await this.#stopWaitingForAbsent();
     const table = await this.#table.read();
@@ -145,7 +145,7 @@ export class AuthorityRotation {
   }
 
   /** The CAs, the current step, and the members that it waits for. */
-  view(): JsonObject {
+  view(): AuthorityView {
     const { authorities, rotation, signing } = this.#table.copy;
     return {
       authorities: authorities.map(({ pin, certificate }) => ({

@@ -2,17 +2,15 @@ import {
   type Clock,
   ClusterError,
   type ClusterId,
-  isNonEmptyString,
   isoTime,
-  type JsonObject,
   type KeyPair,
   type MemberKind,
-  type Message,
   type Millis,
   type NodeId,
   RateLimit,
   sleep,
 } from "../../base/core/mod.ts";
+import { nonEmptyString, openObject, type Shape } from "../../base/core/shapes/mod.ts";
 import type { AgreedTable } from "../state/mod.ts";
 import type { AuthorityKeys } from "./authority_keys.ts";
 import { type CertificateSubject, issueCertificate } from "./certificates.ts";
@@ -37,7 +35,7 @@ import type { SecurityCommand } from "./security_commands.ts";
 import type { SecurityTable } from "./security_table.ts";
 
 /** A machine's request to join. The token's secret is never sent. */
-export interface AdmissionRequest {
+export type AdmissionRequest = {
   /** The token's id. */
   readonly token: string;
   /** Proves possession of the token; see {@linkcode admissionProof}. */
@@ -46,10 +44,10 @@ export interface AdmissionRequest {
   readonly node: NodeId;
   /** Its certificate signing request (CSR), in PEM. */
   readonly request: string;
-}
+};
 
 /** A member's request for its next certificate. */
-export interface RenewalRequest {
+export type RenewalRequest = {
   /** Its node id. */
   readonly node: NodeId;
   /** The CSR, in PEM. */
@@ -58,9 +56,28 @@ export interface RenewalRequest {
   readonly key: string;
   /** A fixed prefix and the CSR, signed with that key. */
   readonly signature: string;
-}
+};
 
-/** That prefix, for domain separation. */
+const shortString = nonEmptyString(64);
+const pem = nonEmptyString(REQUEST_CHARACTERS);
+
+/** Validates a request to join. */
+export const ADMISSION_REQUEST: Shape<AdmissionRequest> = openObject({
+  token: shortString,
+  proof: shortString,
+  node: shortString,
+  request: pem,
+});
+
+/** Validates a request for a member's next certificate. */
+export const RENEWAL_REQUEST: Shape<RenewalRequest> = openObject({
+  node: shortString,
+  request: pem,
+  key: pem,
+  signature: pem,
+});
+
+/** The prefix of what a renewal signs, for domain separation. */
 const RENEWAL_TEXT = "muster-renew-1";
 
 /** Builds a renewal request, signed with the current key. */
@@ -76,7 +93,7 @@ export async function renewalRequest(
 }
 
 /** The reply to a successful admission or renewal. */
-export interface Admitted {
+export type Admitted = {
   /** The cluster's id. */
   readonly cluster: ClusterId;
   /** The member's kind, from its token. */
@@ -87,7 +104,7 @@ export interface Admitted {
   readonly trust: readonly string[];
   /** The removed members, to be refused until the first policy arrives. */
   readonly removed: readonly NodeId[];
-}
+};
 
 /**
  * An HMAC that binds a token to one node id and CSR, so that a relaying member cannot use the token
@@ -311,28 +328,4 @@ export class CertificateIssuer {
         "the CA if no remaining voter has the key (muster ca --rotate)",
     );
   }
-}
-
-/** Parses an admission request, or throws `BAD_REQUEST`. */
-export function parseAdmission(
-  { token, proof, node, request }: JsonObject | Message,
-): AdmissionRequest {
-  const isSound = isNonEmptyString(token, 64) && isNonEmptyString(proof, 64) &&
-    isNonEmptyString(node, 64) && isNonEmptyString(request, REQUEST_CHARACTERS);
-  if (isSound) return { token, proof, node, request } satisfies AdmissionRequest;
-  throw malformed("token, proof, node and request");
-}
-
-/** Parses a renewal request, or throws `BAD_REQUEST`. */
-export function parseRenewal(
-  { node, request, key, signature }: JsonObject | Message,
-): RenewalRequest {
-  const isSound = isNonEmptyString(node, 64) && isNonEmptyString(request, REQUEST_CHARACTERS) &&
-    isNonEmptyString(key, REQUEST_CHARACTERS) && isNonEmptyString(signature, REQUEST_CHARACTERS);
-  if (isSound) return { node, request, key, signature } satisfies RenewalRequest;
-  throw malformed("node, request, key and signature");
-}
-
-function malformed(fields: string): ClusterError {
-  return new ClusterError("BAD_REQUEST", `A certificate request needs the strings ${fields}`);
 }

@@ -43,7 +43,7 @@ export function soundRoles(roles: Json | undefined): readonly RoleRecord[] {
   for (const role of isJsonObject(roles) ? Object.entries(roles) : []) {
     bytes += JSON.stringify(role).length;
     if (roleFault(role) === undefined && bytes <= ROLES_BYTES && sound.length < ROLES) {
-      sound.push(role as unknown as RoleRecord);
+      sound.push(role as RoleRecord);
     }
   }
   return sound;

@@ -14,7 +14,7 @@ export async function offerKey(
   key: string,
   record: SealRecord,
 ): Promise<NodeId[]> {
-  const offer = { op: "take-seal", keys: [key], authority: { ...record } };
+  const offer = { op: "take-seal" as const, keys: [key], authority: record };
   const replies = await Promise.all(others.map((node) => calls.member(node, offer)));
   return others.filter((_, at) => replies[at] !== undefined);
 }
@@ -65,7 +65,7 @@ export class KeySharing {
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       for (const node of this.#missing().length === 0 ? [] : this.#others()) {
-        this.take((await this.#calls.member(node, { op: "seal" }))?.["keys"]);
+        this.take((await this.#calls.member(node, { op: "seal" }))?.keys ?? []);
       }
       const pauseMs = this.#missing().length === 0 ? SEAL_LOOK_MS : SEAL_RETRY_MS;
       await sleep(this.#clock, pauseMs, signal);
@@ -73,11 +73,10 @@ export class KeySharing {
   }
 
   /** Keeps the offered keys that are in use, or the one of `coming`, which is not committed yet. */
-  take(offered: unknown, coming?: SealRecord): void {
+  take(offered: readonly string[], coming?: SealRecord): void {
     const authorities = coming === undefined ? this.#missing() : [coming];
-    for (const key of Array.isArray(offered) ? offered : []) {
-      const isTaken = typeof key === "string" &&
-        authorities.some((authority) => this.#identity.keys.take(key, authority));
+    for (const key of offered) {
+      const isTaken = authorities.some((authority) => this.#identity.keys.take(key, authority));
       if (isTaken) this.#identity.changed();
     }
   }

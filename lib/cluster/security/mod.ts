@@ -25,12 +25,14 @@
  * | the replicated table                      | `security_table.ts`, `security_commands.ts` |
  * | seal keys, and sharing them among voters  | `authority_keys.ts`, `key_sharing.ts`       |
  * | seal keys for other parts                 | `voter_keys.ts`                             |
- * | distributing trusted CAs and removals     | `policy_keeper.ts`, `admission_calls.ts`    |
+ * | what members and voters ask each other    | `admission_calls.ts`                        |
+ * | distributing trusted CAs and removals     | `policy_keeper.ts`                          |
  * | CA rotation                               | `authority_rotation.ts`                     |
  * | certificate renewal, also after downtime  | `renewal.ts`, `returning_member.ts`         |
  * | the cryptography port                     | `cryptography.ts`                           |
  *
- * The pure logic is in `rules/`, and what a client needs is in `client/`.
+ * The pure logic is in `rules/`, what a client needs in `client/`, and what an admin may ask in
+ * `operations/`.
  *
  * Deliberate differences from other systems:
  *

@@ -2,7 +2,6 @@ import {
   type Clock,
   ClusterError,
   isInteger,
-  type JsonObject,
   MEMBERS_MAX,
   type Millis,
   type NodeId,
@@ -124,18 +123,19 @@ export class PolicyKeeper {
     void this.#ask().catch(() => {});
   }
 
-  async #ask(): Promise<Policy> {
+  #ask(): Promise<Policy> {
     const own = { since: this.#revision, epoch: this.#epoch, signer: this.#signer() };
-    const policy = await this.#calls.leader({ op: "policy", ...own }, 2 * POLICY_WAIT_MS);
-    return policy as unknown as Policy;
+    return this.#calls.leader({ op: "policy", ...own }, 2 * POLICY_WAIT_MS);
   }
 
   /** Answers a long poll on the master, when there is a newer policy or after a timeout. */
-  async answer(from: NodeId, asked: JsonObject): Promise<JsonObject> {
-    const { since } = asked;
+  async answer(
+    from: NodeId,
+    asked: { since: number; epoch: number; signer: string },
+  ): Promise<Policy> {
     const epoch = Math.floor(this.#consensus.view.term / REGAINED_TERMS);
-    const revision = isInteger(since) && asked["epoch"] === epoch ? since : 0;
-    setNewest(this.known, from, { revision, signer: String(asked["signer"]) }, MEMBERS_MAX);
+    const revision = asked.epoch === epoch ? asked.since : 0;
+    setNewest(this.known, from, { revision, signer: asked.signer }, MEMBERS_MAX);
     const table = await this.#table.read();
     if (table.revision <= revision) await this.#newer(revision);
     const { removed, authorities, signing, rotation, revision: now } = this.#table.copy;
@@ -203,11 +203,19 @@ export class PolicyKeeper {
   }
 }
 
+/** What an operator is told about the removal of a member. */
+export type MemberRemoval = {
+  /** When its certificate expires, in Unix milliseconds. */
+  readonly certificateEndsAt: Millis | null;
+  /** Whether it knew the CA's key. */
+  readonly knewAuthority: boolean;
+  /** The names of the members that have not confirmed the removal. */
+  readonly unheard: readonly string[];
+};
+
 /**
  * On the master, revokes a member's certificates, and waits a few seconds for all live members to
  * learn of it. `at` is in Unix milliseconds.
- *
- * @returns for the operator: when its certificate expires, and which members have not confirmed.
  */
 export async function removeMember(
   table: AgreedTable<SecurityTable, SecurityCommand>,
@@ -215,7 +223,7 @@ export async function removeMember(
   members: { live(): readonly NodeId[]; nameOf(node: NodeId): string },
   node: NodeId,
   at: Millis,
-): Promise<JsonObject> {
+): Promise<MemberRemoval> {
   const { notAfter, kind } = (await table.read()).issued.get(node) ?? {};
   await table.propose({ type: "security-remove", node, at });
   const unheard = await policy.unheard(members.live().filter((each) => each !== node));

@@ -144,11 +144,10 @@ export function selfIssued(
   cryptography: Pick<Cryptography, "factsOf">,
   { authorities, rotation }: Pick<SecurityTable, "authorities" | "rotation">,
   { cluster, id, kind }: CertificateSubject,
-  chain: unknown,
+  chain: readonly string[],
   at: Millis,
 ): IssueRecord {
-  const texts = Array.isArray(chain) ? chain.slice(0, CERTIFICATES_SHOWN).map(String) : [];
-  const [own, signer] = cryptography.factsOf(texts);
+  const [own, signer] = cryptography.factsOf(chain.slice(0, CERTIFICATES_SHOWN));
   const counting = rotation?.admin === undefined ? authorities : authorities.slice(-1);
   const authority = counting.find(({ pin }) => pin === signer?.key)?.pin;
   const isSound = own?.isSignedByNext === true &&

@@ -6,6 +6,7 @@ import {
   type KeyPair,
   type MemberKind,
   type NodeId,
+  type Sendable,
 } from "../../base/core/mod.ts";
 import { withKeptLists } from "../../base/migrations/security/mod.ts";
 import type { AuthorityKeys } from "./authority_keys.ts";
@@ -124,12 +125,11 @@ export class SecuredIdentity implements Certified {
   }
 
   /** The state to store for the next run; see {@linkcode KeptSecurity}. */
-  keep(): Json {
+  keep(): Sendable {
     const { current: certificate, keys, founding, authorities, guard } = this;
     const removed = [...guard.removed];
     const comingKey = this.#comingKey;
-    const kept = { certificate, sealKeys: keys.all, founding, authorities, removed, comingKey };
-    return kept as unknown as Json;
+    return { certificate, sealKeys: keys.all, founding, authorities, removed, comingKey };
   }
 }
 

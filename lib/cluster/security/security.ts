@@ -1,9 +1,7 @@
 import {
-  ADMIN_NEEDS,
   ClusterError,
   type ClusterId,
   isInteger,
-  type Json,
   type JsonObject,
   type NodeId,
   parseAddress,
@@ -19,12 +17,19 @@ import type {
   Part,
   SystemServices,
 } from "../../base/part/mod.ts";
-import type { MemberCalls } from "../../base/rpc/mod.ts";
+import type { MemberCalls, ServedCall } from "../../base/rpc/mod.ts";
 import type { AgreedTable, SharedState } from "../state/mod.ts";
 import type { Connections } from "../../base/transport/mod.ts";
-import { ADMISSION_SERVICE, AdmissionCalls, AUTHORITY_SERVICE } from "./admission_calls.ts";
+import {
+  ADMISSION,
+  AdmissionCalls,
+  AUTHORITY,
+  type MemberRequest,
+  type VoterReply,
+  type VoterRequest,
+} from "./admission_calls.ts";
 import { AuthorityRotation, type RotationMembers } from "./authority_rotation.ts";
-import { CertificateIssuer, parseAdmission, parseRenewal } from "./certificate_issuer.ts";
+import { CertificateIssuer } from "./certificate_issuer.ts";
 import { AdmissionRequests } from "./admission_requests.ts";
 import { ClientSessions, type KnownToken } from "./client_sessions.ts";
 import type { FoundedSecurity } from "./found_security.ts";
@@ -41,20 +46,14 @@ import { ProgramTokens } from "./program_tokens.ts";
 import { Renewal, securityMetrics } from "./renewal.ts";
 import { selfIssued } from "./returning_member.ts";
 import type { SecuredIdentity } from "./secured_identity.ts";
-import {
-  type AuthorityRecord,
-  kindOf,
-  LEADERLESS_LOOKUP_MS,
-  REFERRED_VOTERS,
-  SEAL_RETRY_MS,
-  SECURITY_SERVICE,
-} from "./rules/mod.ts";
+import { kindOf, LEADERLESS_LOOKUP_MS, REFERRED_VOTERS, SEAL_RETRY_MS } from "./rules/mod.ts";
 import { WrongTokens } from "./wrong_tokens.ts";
 import type { SecurityCommand } from "./security_commands.ts";
 import { SECURITY_TABLE, type SecurityTable } from "./security_table.ts";
 import { type SealedData, VoterKeys } from "./voter_keys.ts";
 import { TokenBook } from "./token_book.ts";
-import { isSecurityOperation, TokenAdmin } from "./token_admin.ts";
+import { TokenAdmin } from "./token_admin.ts";
+import { SECURITY, type SecurityRequest } from "./operations/mod.ts";
 
 /** What to do once the node is a member. */
 export interface SecurityStart {
@@ -84,22 +83,9 @@ export class Security implements Part {
   /** The messages of machines without a valid certificate. */
   readonly messages: Messages;
   readonly services: SystemServices = {
-    [ADMISSION_SERVICE]: {
-      from: "member",
-      serve: (body, { from }) => this.#serve(body as JsonObject, String(from)),
-    },
-    [AUTHORITY_SERVICE]: {
-      from: "voter",
-      serve: (body, { from }) => this.#serveVoter(body as JsonObject, String(from)),
-    },
-    [SECURITY_SERVICE]: {
-      from: "anyone",
-      needs: () => ADMIN_NEEDS,
-      // A voter's own process could read its keys anyway.
-      token: "direct-or-self",
-      serve: async (body, { principal = null }) =>
-        await this.#calls.leader({ ...body as JsonObject, principal }) as Json,
-    },
+    ...ADMISSION.offer((request, { from }: ServedCall) => this.#serve(request, String(from))),
+    ...AUTHORITY.offer((request, { from }: ServedCall) => this.#serveVoter(request, String(from))),
+    ...SECURITY.offer((request, call: ServedCall) => this.#relay(request, call)),
   };
   /** Decides from the certificates, tokens and roles that the cluster has committed. */
   readonly access: AccessPolicy;
@@ -311,8 +297,8 @@ export class Security implements Part {
     const timeoutMs = leader === undefined ? LEADERLESS_LOOKUP_MS : undefined;
     const found = isKnownHere
       ? this.#book.known(ids)
-      : (await this.#calls.leader({ op: "known-tokens", ids: [...ids] }, timeoutMs))["known"];
-    return new Map((found as KnownToken[]).map((known) => [known.record.id, known]));
+      : (await this.#calls.leader({ op: "known-tokens", ids: [...ids] }, timeoutMs)).known;
+    return new Map(found.map((known) => [known.record.id, known]));
   }
 
   /** Where the holder of an admin token may present it. The ID is no secret, but hard to guess. */
@@ -393,77 +379,85 @@ export class Security implements Part {
     }
   }
 
-  async #serve(body: JsonObject, from: NodeId): Promise<Json> {
-    const { op } = body;
-    const cluster = this.#below.membership.cluster as ClusterId;
-    switch (op) {
-      case "admit":
-        return await this.#issuer.admit(cluster, parseAdmission(body)) as unknown as Json;
-      case "renew":
-        return await this.#issuer.renew(cluster, parseRenewal(body), from) as unknown as Json;
-      case "policy": {
-        const policy = await this.#policy.answer(from, body);
-        const current = policy["removed"] as NodeId[];
-        return { ...policy, removed: withEarlierRemovals(this.#identity.guard.removed, current) };
-      }
-      case "known-tokens":
-        return { known: this.#book.known(body["ids"]) as unknown as Json };
-    }
-    throw unknownOperation(op);
+  /** Passes an admin's request to the master. A `principal` that the client sent is replaced. */
+  #relay(request: SecurityRequest, { principal }: ServedCall) {
+    const relayed = { ...request, principal: principal ?? null };
+    return this.#calls.leader(relayed);
   }
 
-  async #serveVoter(body: JsonObject, from: NodeId): Promise<Json> {
-    const { op } = body;
+  async #serve(request: MemberRequest, from: NodeId) {
+    const cluster = this.#below.membership.cluster as ClusterId;
+    switch (request.op) {
+      case "admit":
+        return await this.#issuer.admit(cluster, request);
+      case "renew":
+        return await this.#issuer.renew(cluster, request, from);
+      case "policy": {
+        const policy = await this.#policy.answer(from, request);
+        const removed = withEarlierRemovals(this.#identity.guard.removed, policy.removed);
+        return { ...policy, removed };
+      }
+      case "known-tokens":
+        return { known: this.#book.known(request.ids) };
+    }
+  }
+
+  async #serveVoter(request: VoterRequest, from: NodeId): Promise<VoterReply> {
     // Anyone who once had the CA key can forge a voter's certificate, so check the record.
     if (!this.#mayVote(from)) {
       throw new ClusterError("FORBIDDEN", "That member did not join with a voter token");
     }
-    const isStolen = this.#table.copy.rotation?.admin !== undefined;
-    switch (op) {
+    switch (request.op) {
       case "seal":
-        return { keys: isStolen ? [] : this.#keys.own };
+        return { keys: this.voterKeys.isCompromised ? [] : this.#keys.own };
       case "take-seal":
-        this.#keys.take(body["keys"], body["authority"] as unknown as AuthorityRecord);
+        this.#keys.take(request.keys, request.authority);
         return {};
       case "ca-status":
-        return this.#rotation.view() as Json;
+        return this.#rotation.view();
       case "ca-rotate": {
-        const overMs = isInteger(body["overMs"]) ? body["overMs"] : 0;
+        const { overMs, isStolen = false, principal } = request;
         const cluster = this.#below.membership.cluster as ClusterId;
-        const isStolen = body["isStolen"] === true;
-        const begun = await this.#rotation.begin(cluster, overMs, isStolen);
-        if (isStolen) return { ...begun, ...this.#sealed.exposed() } as Json;
-        return { ...begun, ...await this.#tokens.revokeOnHosts(body["principal"]) } as Json;
+        const begun = await this.#rotation.begin(cluster, isInteger(overMs) ? overMs : 0, isStolen);
+        if (isStolen) return { ...begun, ...this.#sealed.exposed() };
+        return { ...begun, ...await this.#tokens.revokeOnHosts(principal) };
       }
       case "remove": {
-        const node = body["node"] as NodeId;
+        const { node, principal } = request;
         // The tokens go first, because the removal deletes the record that leads to some of them.
-        const tokens = await this.#tokens.revokeOnHosts(body["principal"], String(node));
+        const tokens = await this.#tokens.revokeOnHosts(principal, node);
         const now = this.#wallTime();
         const removal = await removeMember(this.#table, this.#policy, this.#members, node, now);
-        return { ...removal, ...tokens } as Json;
+        return { ...removal, ...tokens };
       }
       case "self-issued":
-        return await this.#noteSelfIssued(from, body["chain"]);
+        await this.#noteSelfIssued(from, request.chain);
+        return {};
+      case "token-create":
+        return await this.#tokens.create(request);
+      case "token-revoke":
+        return await this.#tokens.revoke(request.id);
+      case "token-list":
+        return await this.#tokens.list(request.after);
+      case "role-list":
+        return { roles: await this.#tokens.roles() };
+      case "role-put": {
+        const { name, rules = null } = request;
+        await this.#tokens.putRole(name, rules);
+        return { name, rules };
+      }
     }
-    if (isSecurityOperation(op)) return await this.#tokens.serve(op, body);
-    throw unknownOperation(op);
   }
 
   /** Records a certificate that a voter issued to itself after long downtime. */
-  async #noteSelfIssued(id: NodeId, chain: unknown): Promise<Json> {
+  async #noteSelfIssued(id: NodeId, chain: readonly string[]): Promise<void> {
     const { cryptography, cluster } = this.#identity;
     const subject = { cluster, id, kind: "voter" } as const;
     const issue = selfIssued(cryptography, this.#table.copy, subject, chain, this.#wallTime());
     await this.#table.propose({ type: "security-issue", issue });
-    return {};
   }
 
   #wallTime(): number {
     return Math.floor(this.#context.ports.clock.wallTime());
   }
-}
-
-function unknownOperation(op: unknown): ClusterError {
-  return new ClusterError("BAD_REQUEST", `Unknown operation "${String(op).slice(0, 64)}"`);
 }

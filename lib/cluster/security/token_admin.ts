@@ -1,10 +1,6 @@
 import {
   ClusterError,
-  isId,
-  isInteger,
-  isNonEmptyString,
-  type Json,
-  type JsonObject,
+  type Listing,
   listing,
   type Millis,
   type NodeId,
@@ -27,8 +23,9 @@ import {
   tokensOnHost,
   tokenText,
 } from "./rules/mod.ts";
-import type { SecurityCommand, SecurityRole } from "./security_commands.ts";
+import type { SecurityCommand } from "./security_commands.ts";
 import type { SecurityTable } from "./security_table.ts";
+import type { HostTokens, SecurityRequest, TokenView } from "./operations/mod.ts";
 
 /** Options for a new token. */
 export interface TokenWish {
@@ -74,17 +71,7 @@ export function newAdminToken(
   return newToken(cryptography, pin, wish, now);
 }
 
-const OPERATIONS = ["token-create", "token-revoke", "token-list", "role-put", "role-list"] as const;
-
-/** One of {@linkcode OPERATIONS}. */
-export type SecurityOperation = typeof OPERATIONS[number];
-
-/** Whether that is an operation on tokens or roles. */
-export function isSecurityOperation(op: unknown): op is SecurityOperation {
-  return OPERATIONS.some((each) => each === op);
-}
-
-const KINDS: readonly TokenKind[] = ["voter", "join", "admin", "client"];
+type Request<Op> = Omit<Extract<SecurityRequest, { op: Op }>, "op">;
 
 /** Manages tokens and roles, on the master. */
 export class TokenAdmin {
@@ -102,53 +89,41 @@ export class TokenAdmin {
     this.#wallTime = wallTime;
   }
 
+  /** Lists the tokens; with `after`, one page of them. */
+  async list(after?: string): Promise<Listing<"tokens", TokenView>> {
+    const table = await this.#table.read();
+    const tokens = [...table.tokens.values()].map((token): TokenView =>
+      isOrphaned(table, token) ? { ...shown(token), isOrphaned: true } : shown(token)
+    );
+    return listing("tokens", tokens, ({ id }) => id, after);
+  }
+
+  /** The rules of the built-in and custom roles, by name. */
+  async roles(): Promise<Record<string, readonly string[]>> {
+    const { roles } = await this.#table.read();
+    return { ...BUILT_IN_ROLES, ...Object.fromEntries(roles) };
+  }
+
   /**
-   * Runs one operation. A new token's secret is returned only this once.
+   * Creates a token. Its secret is returned only this once.
    *
    * @throws {ClusterError} `BAD_REQUEST` naming the invalid field, `TOO_MANY`, `NOT_MASTER`.
    */
-  async serve(
-    op: SecurityOperation,
-    body: JsonObject,
-  ): Promise<Json> {
+  async create(request: Request<"token-create">): Promise<TokenView & { token: string }> {
+    const { kind, uses = null, lifeMs = null, roles = [], note = "", node } = request;
     const table = await this.#table.read();
-    if (op === "token-list") {
-      const tokens = [...table.tokens.values()].map((token): JsonObject =>
-        isOrphaned(table, token) ? { ...shown(token), isOrphaned: true } : shown(token)
-      );
-      return listing("tokens", tokens, ({ id }) => id as string, body["after"]) as Json;
-    }
-    if (op === "token-revoke") return await this.#revoke(table, body["id"]);
-    if (op === "role-list") {
-      return {
-        roles: { ...BUILT_IN_ROLES, ...Object.fromEntries(table.roles) } as unknown as Json,
-      };
-    }
-    if (op === "role-put") return await this.#putRole(body);
-    const { kind, uses = null, lifeMs = null, roles = [], note = "", node } = body;
-    if (!KINDS.includes(kind as TokenKind)) {
-      throw new ClusterError("BAD_REQUEST", `"kind" must be one of ${KINDS.join(", ")}`);
-    }
-    if (uses !== null && !isInteger(uses, 1)) {
-      throw new ClusterError("BAD_REQUEST", '"uses" must be an integer from 1, or null for any');
-    }
-    if (lifeMs !== null && !isInteger(lifeMs, 1)) {
-      throw new ClusterError("BAD_REQUEST", '"lifeMs" must be milliseconds, or null for no expiry');
-    }
-    if (node !== undefined && !(isId(node) && table.issued.has(node))) {
+    if (node !== undefined && !table.issued.has(node)) {
       throw new ClusterError("BAD_REQUEST", '"node" must be the id of a member');
     }
     const { signing } = table;
     if (signing === undefined) {
       throw new ClusterError("NOT_READY", "The cluster is still being created");
     }
-    const unknown = Array.isArray(roles)
-      ? roles.find((role) =>
-        !Object.hasOwn(BUILT_IN_ROLES, String(role)) && !table.roles.has(String(role))
-      )
-      : roles;
+    const unknown = roles.find((role) =>
+      !Object.hasOwn(BUILT_IN_ROLES, role) && !table.roles.has(role)
+    );
     if (unknown !== undefined) {
-      throw new ClusterError("BAD_REQUEST", `There is no role "${String(unknown).slice(0, 64)}"`);
+      throw new ClusterError("BAD_REQUEST", `There is no role "${unknown.slice(0, 64)}"`);
     }
     if (kind === "client" && String(roles) === "admin") {
       throw new ClusterError(
@@ -156,13 +131,8 @@ export class TokenAdmin {
         'A client token with the role admin would allow nothing: set "kind" to "admin"',
       );
     }
-    const wish = { kind: kind as TokenKind, uses, lifeMs, roles: roles as string[], note } as const;
-    const { token, record } = newToken(
-      this.#cryptography,
-      signing.pin,
-      { ...wish, note: String(note) },
-      this.#wallTime(),
-    );
+    const wish = { kind, uses, lifeMs, roles, note };
+    const { token, record } = newToken(this.#cryptography, signing.pin, wish, this.#wallTime());
     const stored = node === undefined ? record : { ...record, node };
     await this.#table.propose({ type: "security-token", token: stored });
     return { ...shown(record), token: tokenText(token) };
@@ -172,15 +142,13 @@ export class TokenAdmin {
    * Revokes the tokens on the host of `node`, or without one, on all hosts that were removed.
    *
    * @param principal who asked, and must keep access.
-   * @returns for the operator, any `revokedTokens` and `keptTokens`.
    */
-  async revokeOnHosts(principal: unknown, node?: NodeId): Promise<JsonObject> {
+  async revokeOnHosts(principal: string | null | undefined, node?: NodeId): Promise<HostTokens> {
     const table = await this.#table.read();
     const exposed = node === undefined
       ? [...table.tokens.values()].filter((token) => isOrphaned(table, token))
       : tokensOnHost(table, node);
-    const client = typeof principal === "string" ? principal.replace("client:", "") : null;
-    const caller = principal === undefined ? undefined : client;
+    const caller = principal && principal.replace("client:", "");
     const { revoked, kept } = planRevocations(table, exposed, caller, this.#wallTime());
     for (const { id } of revoked) await this.#table.propose({ type: "security-revoke", id });
     return {
@@ -189,17 +157,19 @@ export class TokenAdmin {
     };
   }
 
-  async #putRole({ name, rules = null }: JsonObject): Promise<Json> {
-    const command = { type: "security-role", name, rules } as SecurityRole;
-    const fault = ruleFault(rules ?? []) ?? scopeFault(command.rules ?? []);
+  /** Creates or replaces a role, or with `null` deletes it. */
+  async putRole(name: string, rules: readonly string[] | null): Promise<void> {
+    await this.#table.read();
+    const fault = ruleFault(rules ?? []) ?? scopeFault(rules ?? []);
     if (fault !== undefined) throw new ClusterError("BAD_REQUEST", fault);
-    await this.#table.propose({ ...command, anyAction: true });
-    return { name, rules } as Json;
+    await this.#table.propose({ type: "security-role", name, rules, anyAction: true });
   }
 
-  async #revoke({ tokens, roles }: SecurityTable, id: unknown): Promise<Json> {
-    if (!isNonEmptyString(id, 64) || !tokens.has(id)) {
-      throw new ClusterError("BAD_REQUEST", `There is no token "${String(id).slice(0, 64)}"`);
+  /** Revokes a token, unless it is the last one of an admin. */
+  async revoke(id: string): Promise<{ revoked: string }> {
+    const { tokens, roles } = await this.#table.read();
+    if (!tokens.has(id)) {
+      throw new ClusterError("BAD_REQUEST", `There is no token "${id.slice(0, 64)}"`);
     }
     const admins = [...tokens.values()].filter((record) =>
       (record.expiresAt ?? Infinity) > this.#wallTime() &&
@@ -215,6 +185,15 @@ export class TokenAdmin {
 }
 
 /** A token's public fields, without its hash. */
-function shown({ id, usesLeft, expiresAt, roles, note, createdAt }: TokenRecord): JsonObject {
-  return { id, kind: kindOf(id) ?? null, usesLeft, expiresAt, roles: [...roles], note, createdAt };
+function shown({ id, usesLeft, expiresAt, roles, note, createdAt }: TokenRecord): TokenView {
+  // The table accepts only ids that have a kind.
+  return {
+    id,
+    kind: kindOf(id) as TokenKind,
+    usesLeft,
+    expiresAt,
+    roles: [...roles],
+    note,
+    createdAt,
+  };
 }

@@ -26,9 +26,9 @@ export class TokenBook {
   }
 
   /** The known tokens among `ids`, including expired ones. */
-  known(ids: unknown): KnownToken[] {
+  known(ids: readonly string[]): KnownToken[] {
     const { tokens, roles } = this.#table.copy;
-    const records = (Array.isArray(ids) ? ids : []).map((id) => tokens.get(String(id)))
+    const records = ids.map((id) => tokens.get(id))
       .filter((record) => record !== undefined && isOfProgram(record)) as TokenRecord[];
     return records.map((record) => ({
       record,

@@ -1,14 +1,6 @@
 import type { Leadership } from "../../cluster/consensus/mod.ts";
-import {
-  ADMIN_NEEDS,
-  ClusterError,
-  type Json,
-  type Metric,
-  type Need,
-  type NodeId,
-  OPERATE_NEEDS,
-  sleep,
-} from "../../base/core/mod.ts";
+import { ClusterError, type Metric, type NodeId, sleep } from "../../base/core/mod.ts";
+import type { Send } from "../../base/core/shapes/mod.ts";
 import {
   MasterRole,
   type NodeContext,
@@ -31,14 +23,11 @@ import { Orders } from "./orders.ts";
 import {
   CERT_KEYS_SERVICE,
   CERTS_MASTER_SERVICE,
-  CERTS_REQUEST,
   CERTS_SERVICE,
-  CHALLENGE_REQUEST,
+  type CertsRequest,
   CHALLENGE_SERVICE,
   type Handed,
   type Held,
-  KEYS_REQUEST,
-  parsed,
 } from "./requests.ts";
 import type {
   AppCertificates,
@@ -66,27 +55,14 @@ export class Certificates implements Part, AppCertificates {
   readonly name = "certificates";
   /** Only the last returns keys, and no client or program can call it. */
   readonly services: SystemServices = {
-    [CERTS_SERVICE]: {
-      from: "anyone",
-      needs: needsOf,
-      token: "direct",
-      serve: (body, call) => this.#relay(body, call),
-    },
-    [CERTS_MASTER_SERVICE]: {
-      from: "voter",
-      serve: async (body, { from }) => await this.#serve(body, String(from)) as unknown as Json,
-    },
-    [CHALLENGE_SERVICE]: {
-      from: "voter",
-      serve: (body) => {
-        const { host, challenge } = parsed(CHALLENGE_REQUEST, body);
-        return this.#routes.answer(host, challenge);
-      },
-    },
-    [CERT_KEYS_SERVICE]: {
-      from: "member",
-      serve: (body, { from }) => this.#handOut(String(from), parsed(KEYS_REQUEST, body).held),
-    },
+    ...CERTS_SERVICE.offer((request, call: ServedCall) => this.#relay(request, call)),
+    ...CERTS_MASTER_SERVICE.offer((request, { from }: ServedCall) =>
+      this.#serve(request, String(from))
+    ),
+    ...CHALLENGE_SERVICE.offer(({ host, challenge }) => this.#routes.answer(host, challenge)),
+    ...CERT_KEYS_SERVICE.offer(({ held }, { from }: ServedCall) =>
+      this.#handOut(String(from), held)
+    ),
   };
   /** See {@linkcode AppCertificates.certify}. */
   readonly certify: Certify = (route) => this.#routes.add(route);
@@ -203,17 +179,19 @@ export class Certificates implements Part, AppCertificates {
     }
   }
 
-  #relay(body: Json, { signal }: ServedCall): Promise<Json> {
+  #relay(request: CertsRequest, { signal }: ServedCall): Promise<CertificatesView> {
     const { leaderCalls } = this.#below.state;
-    return leaderCalls.call(CERTS_MASTER_SERVICE, body, CERTS_REQUEST_MS, signal, true);
+    return CERTS_MASTER_SERVICE.call(
+      request,
+      (service, body) => leaderCalls.call(service, body, CERTS_REQUEST_MS, signal, true),
+    );
   }
 
-  async #serve(body: Json, from: NodeId): Promise<CertificatesView> {
+  async #serve(request: CertsRequest, from: NodeId): Promise<CertificatesView> {
     await this.#keys.refresh();
     if (!this.#keys.mayVote(from)) {
       throw new ClusterError("FORBIDDEN", "Ask a member that may vote");
     }
-    const request = parsed(CERTS_REQUEST, body);
     let warning: string | undefined;
     if (request.op === "setup") {
       const { reset = false } = request;
@@ -245,9 +223,8 @@ export class Certificates implements Part, AppCertificates {
       members.map((id) =>
         id === this.#node.id
           ? this.#routes.answer(host, challenge)
-          : this.#call(id, CHALLENGE_SERVICE, { host, ...challenge && { challenge } }).catch(() =>
-            "silent"
-          )
+          : CHALLENGE_SERVICE.call({ host, ...challenge && { challenge } }, this.#sendTo(id))
+            .catch(() => "silent")
       ),
     );
     const gaps = members.flatMap((id, index) => {
@@ -273,7 +250,7 @@ export class Certificates implements Part, AppCertificates {
       try {
         return holder === id
           ? this.#handOut(id, held)
-          : await this.#call(holder, CERT_KEYS_SERVICE, { held }) as Handed[];
+          : await CERT_KEYS_SERVICE.call({ held }, this.#sendTo(holder));
       } catch {
         continue;
       }
@@ -298,17 +275,9 @@ export class Certificates implements Part, AppCertificates {
     });
   }
 
-  #call(node: NodeId, service: string, body: object): Promise<unknown> {
+  #sendTo(node: NodeId): Send {
     const { signal } = this.#over;
-    return this.#below.rpc.client.call(node, {
-      service,
-      body: body as Json,
-      timeoutMs: CERTS_CALL_MS,
-      signal,
-    });
+    return (service, body) =>
+      this.#below.rpc.client.call(node, { service, body, timeoutMs: CERTS_CALL_MS, signal });
   }
-}
-
-function needsOf(body: Json): readonly Need[] {
-  return parsed(CERTS_REQUEST, body).op === "list" ? OPERATE_NEEDS : ADMIN_NEEDS;
 }

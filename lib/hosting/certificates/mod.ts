@@ -21,7 +21,7 @@
  * | checking the CA for `certs setup`            | `directory_check.ts`   |
  * | when the CA suggests renewing (RFC 9773)     | `renewal_info.ts`      |
  * | bounded requests to the CA                   | `acme_transport.ts`    |
- * | requests and their validation                | `requests.ts`          |
+ * | the services and their operations            | `requests.ts`          |
  * | limits                                       | `limits.ts`            |
  *
  * @module
@@ -30,7 +30,7 @@ export type { ExportedCertificates } from "./certificate_store.ts";
 export { CERTIFICATE_TABLE } from "./certificate_table.ts";
 export * from "./certificates.ts";
 export { CERTS_REQUEST_MS } from "./limits.ts";
-export { CERTS_SERVICE } from "./requests.ts";
+export { CERTS_SERVICE, type CertsRequest } from "./requests.ts";
 export type {
   AppCertificates,
   CertificatesView,

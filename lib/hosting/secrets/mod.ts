@@ -15,7 +15,7 @@
  * | the master's writes, and key rotation      | `secrets_writer.ts` |
  * | values that wait for a project's deploy    | `staging.ts`        |
  * | the replicated table                       | `secrets_table.ts`  |
- * | requests, replies and their validation     | `requests.ts`       |
+ * | the services and their operations          | `requests.ts`       |
  * | warnings about a secret of `basicAuth`     | `login_warnings.ts` |
  * | limits                                     | `limits.ts`         |
  *
@@ -27,6 +27,8 @@ export {
   checkSecretName,
   SECRETS_SERVICE,
   type SecretsGrowth,
+  type SecretsReply,
+  type SecretsRequest,
   type SecretsSet,
   type SecretsStaged,
   type SecretView,

@@ -1,23 +1,26 @@
-import { ClusterError, isInteger, isJsonObject, utf8Bytes } from "../../base/core/mod.ts";
+import {
+  ClusterError,
+  isInteger,
+  isJsonObject,
+  type JsonObject,
+  needToDeploy,
+  utf8Bytes,
+} from "../../base/core/mod.ts";
 import {
   boolean,
   integer,
   matching,
   object,
+  reply,
+  type ReplyIn,
+  type RequestOf,
   type Shape,
   shape,
-  tagged,
-  type TypeOf,
+  singleService,
+  tableService,
 } from "../../base/core/shapes/mod.ts";
-import type { SecretValues, SecretVersions, Staging } from "./app_secrets.ts";
+import type { SecretValues, SecretVersions } from "./app_secrets.ts";
 import { SECRET_BYTES, SECRET_NAME_CHARACTERS, SECRETS } from "./limits.ts";
-
-/** The service through which a client sets, lists and deletes secrets. */
-export const SECRETS_SERVICE = "muster.secrets";
-/** The service through which a voter passes those requests to the master. */
-export const SECRETS_MASTER_SERVICE = "muster.secrets-master";
-/** The service through which members get values from a holder of the key. */
-export const SECRET_VALUES_SERVICE = "muster.secret-values";
 
 const NAME = new RegExp(`^[A-Za-z_]\\w{0,${SECRET_NAME_CHARACTERS - 1}}$`);
 
@@ -127,51 +130,73 @@ const name: Shape<string> = shape({ type: "string" }, checkSecretName);
 const values: Shape<SecretValues> = byName(checkValue);
 const versions: Shape<SecretVersions> = byName(checkVersion);
 
-/** An admin's request. */
-export type SecretsRequest =
-  | { op: "set"; app: string; values: SecretValues; keep?: boolean }
-  | {
-    op: "stage";
-    app: string;
-    project: string;
-    values: SecretValues;
-    replace?: boolean;
-    lock?: NonNullable<Staging["lock"]>;
-  }
-  | {
-    op: "compare";
-    app: string;
-    project: string;
-    values: SecretValues;
-    replace?: boolean;
-    alongside?: SecretsGrowth;
-  }
-  | { op: "delete"; app: string; name: string }
-  | { op: "list"; app?: string }
-  | { op: "rolled"; app: string; versions: SecretVersions };
+const rights = [{
+  description: "`deploy` for the `app`, or `admin` without one",
+  needs: (request: unknown) => [needToDeploy(request)],
+}];
 
-/** Validates an admin's request. No error quotes a value. */
-export const SECRETS_REQUEST: Shape<SecretsRequest> = tagged("op", {
-  set: object({ app, values }, { keep: boolean }),
-  stage: object({ app, project: app, values }, {
-    replace: boolean,
-    lock: object({ project: app, lease: integer(1) }),
+/** What a client may ask. No error quotes a value. */
+export const SECRET_OPERATIONS = {
+  set: { request: object({ app, values }, { keep: boolean }), reply: reply<SecretsSet>(), rights },
+  stage: {
+    request: object({ app, project: app, values }, {
+      replace: boolean,
+      lock: object({ project: app, lease: integer(1) }),
+    }),
+    reply: reply<SecretsStaged>(),
+    rights,
+  },
+  compare: {
+    request: object({ app, project: app, values }, {
+      replace: boolean,
+      alongside: object({ count: integer(0), bytes: integer(0) }),
+    }),
+    reply: reply<SecretsStaged>(),
+    rights,
+  },
+  delete: {
+    request: object({ app, name }),
+    reply: reply<{ app: string; deleted: string } & Partial<SecretsSet>>(),
+    rights,
+  },
+  list: {
+    request: object({}, { app }),
+    reply: reply<{ secrets: SecretView[]; lost?: Record<string, readonly string[]> }>(),
+    rights,
+  },
+  rolled: {
+    request: object({ app, versions }),
+    reply: reply<{ isLive: boolean; behind?: string[] }>(),
+    rights,
+  },
+};
+
+/** The service through which a client sets, lists and deletes secrets. */
+export const SECRETS_SERVICE = tableService(
+  "muster.secrets",
+  { from: "anyone", token: "direct" },
+  SECRET_OPERATIONS,
+);
+
+/** A client's request. */
+export type SecretsRequest = RequestOf<typeof SECRETS_SERVICE>;
+
+/** The reply to it. */
+export type SecretsReply<Op extends SecretsRequest["op"] = SecretsRequest["op"]> = ReplyIn<
+  typeof SECRET_OPERATIONS[Op]
+>;
+
+/** The service through which a voter passes those on. `isRestricted`: the token lacks `admin`. */
+export const SECRETS_MASTER_SERVICE = singleService("muster.secrets-master", { from: "voter" }, {
+  request: shape<SecretsRequest & { isRestricted?: boolean }>({ type: "object" }, (body) => {
+    const { isRestricted: _vouchedFor, ...request } = { ...body as JsonObject };
+    SECRETS_SERVICE.parse(request);
   }),
-  compare: object({ app, project: app, values }, {
-    replace: boolean,
-    alongside: object({ count: integer(0), bytes: integer(0) }),
-  }),
-  delete: object({ app, name }),
-  list: object({}, { app }),
-  rolled: object({ app, versions }),
+  reply: reply<SecretsReply>(),
 });
 
-/** Validates a member's request for values. */
-export const VALUES_REQUEST: Shape<{ app: string; versions: SecretVersions; isolates?: boolean }> =
-  object({ app, versions }, { isolates: boolean });
-
-/** Returns a request that has that shape, or throws `BAD_REQUEST`. */
-export function checked<Of extends Shape>(check: Of, body: unknown): TypeOf<Of> {
-  check(body, "request");
-  return body as TypeOf<Of>;
-}
+/** The service through which members get values from a holder of the key. */
+export const SECRET_VALUES_SERVICE = singleService("muster.secret-values", { from: "member" }, {
+  request: object({ app, versions }, { isolates: boolean }),
+  reply: reply<SecretValues>(),
+});

@@ -1,9 +1,7 @@
 import {
   ClusterError,
-  type Json,
   type JsonObject,
   lacksAdmin,
-  needToDeploy,
   type NodeId,
   Signal,
   sleep,
@@ -23,15 +21,13 @@ import type {
 import { HOLDER_TIMEOUT_MS, ROLL_POLL_MS, SECRET_REQUEST_MS, UPKEEP_MS } from "./limits.ts";
 import { loginWarnings } from "./login_warnings.ts";
 import {
-  checked,
   SECRET_VALUES_SERVICE,
   SECRETS_MASTER_SERVICE,
-  SECRETS_REQUEST,
   SECRETS_SERVICE,
+  type SecretsReply,
   type SecretsRequest,
   type SecretsStaged,
   type SecretView,
-  VALUES_REQUEST,
 } from "./requests.ts";
 import {
   bindingOf,
@@ -62,23 +58,13 @@ export class Secrets implements Part, AppSecrets, SealedData {
   readonly onChange: Signal<[app: string]> = new Signal();
   /** Only the last returns values, and no client can call it. */
   readonly services: SystemServices = {
-    [SECRETS_SERVICE]: {
-      from: "anyone",
-      needs: (body) => [needToDeploy(body)],
-      token: "direct",
-      serve: (body, call) => this.#relay(body, call),
-    },
-    [SECRETS_MASTER_SERVICE]: {
-      from: "voter",
-      serve: (body, { from, signal }) => this.#serve(body, String(from), signal) as Promise<Json>,
-    },
-    [SECRET_VALUES_SERVICE]: {
-      from: "member",
-      serve: (body, { from = this.#node.id }) => {
-        const { app, versions, isolates = false } = checked(VALUES_REQUEST, body);
-        return this.#decryptFor(from, app, versions, isolates);
-      },
-    },
+    ...SECRETS_SERVICE.offer((request, call: ServedCall) => this.#relay(request, call)),
+    ...SECRETS_MASTER_SERVICE.offer(({ isRestricted, ...request }, { from, signal }: ServedCall) =>
+      this.#serve(request, isRestricted === true, String(from), signal)
+    ),
+    ...SECRET_VALUES_SERVICE.offer(({ app, versions, isolates = false }, { from }: ServedCall) =>
+      this.#decryptFor(from ?? this.#node.id, app, versions, isolates)
+    ),
   };
   readonly #node: NodeContext;
   readonly #keys: VoterKeys;
@@ -217,14 +203,16 @@ export class Secrets implements Part, AppSecrets, SealedData {
     if (Object.keys(versions).length === 0) return {};
     const { consensus: { leader, view }, rpc } = this.#below;
     const { id } = this.#node;
-    const body = { app, versions, isolates };
-    const request = { service: SECRET_VALUES_SERVICE, body, timeoutMs: HOLDER_TIMEOUT_MS, signal };
+    const ask = (holder: NodeId) =>
+      SECRET_VALUES_SERVICE.call(
+        { app, versions, isolates },
+        (service, body) =>
+          rpc.client.call(holder, { service, body, timeoutMs: HOLDER_TIMEOUT_MS, signal }),
+      );
     let refusal: ClusterError | undefined;
     for (const holder of new Set([id, leader ?? id, ...view.voters, ...this.#keys.others])) {
       try {
-        return holder === id
-          ? this.#decryptFor(id, app, versions, isolates)
-          : await rpc.client.call(holder, request) as SecretValues;
+        return holder === id ? this.#decryptFor(id, app, versions, isolates) : await ask(holder);
       } catch (thrown) {
         const error = ClusterError.from(thrown);
         const isRefusal = error.code === "FORBIDDEN" || error.code === "BAD_REQUEST";
@@ -291,25 +279,28 @@ export class Secrets implements Part, AppSecrets, SealedData {
   }
 
   /** Passes on a client's request. */
-  async #relay(body: Json, { rights, signal }: ServedCall): Promise<Json> {
-    const { op } = checked(SECRETS_REQUEST, body);
+  #relay(request: SecretsRequest, { rights, signal }: ServedCall): Promise<SecretsReply> {
+    const { op } = request;
     const isRead = op === "list" || op === "rolled";
     const isRepeatable = isRead || op === "stage" || op === "compare";
     const isRestricted = !isRead && lacksAdmin(rights);
-    const relayed = { ...body as JsonObject, ...isRestricted && { isRestricted } };
     const { leaderCalls } = this.#below.state;
-    return await leaderCalls
-      .call(SECRETS_MASTER_SERVICE, relayed, SECRET_REQUEST_MS, signal, isRepeatable);
+    return SECRETS_MASTER_SERVICE.call(
+      { ...request, ...isRestricted && { isRestricted } },
+      (service, body) => leaderCalls.call(service, body, SECRET_REQUEST_MS, signal, isRepeatable),
+    );
   }
 
-  async #serve(body: Json, from: NodeId, signal: AbortSignal): Promise<object> {
+  async #serve(
+    request: SecretsRequest,
+    needsIsolation: boolean,
+    from: NodeId,
+    signal: AbortSignal,
+  ): Promise<SecretsReply> {
     await this.#keys.refresh();
     if (!this.#keys.mayVote(from)) {
       throw new ClusterError("FORBIDDEN", "Ask a member that may vote");
     }
-    const { isRestricted, ...given } = { ...body as JsonObject };
-    const needsIsolation = isRestricted === true;
-    const request = checked(SECRETS_REQUEST, given);
     if (needsIsolation) await this.#users.checkIsolated?.();
     switch (request.op) {
       case "set": {
@@ -402,7 +393,7 @@ export class Secrets implements Part, AppSecrets, SealedData {
   async #rolled(
     { app, versions }: Extract<SecretsRequest, { op: "rolled" }>,
     signal: AbortSignal,
-  ): Promise<{ isLive: boolean; behind?: string[] }> {
+  ): Promise<SecretsReply<"rolled">> {
     const poll = new AbortController();
     const timer = this.#node.ports.clock.setTimer(ROLL_POLL_MS, () => poll.abort());
     try {

@@ -46,7 +46,7 @@ Deno.test("strangers never have more than a few requests under way, and one a li
     return answer.promise;
   };
   const { messages } = new AdmissionRequests(
-    { leader },
+    { leader } as never,
     { note: () => {} },
     () => Promise.resolve([]),
   );

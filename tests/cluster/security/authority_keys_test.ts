@@ -82,9 +82,9 @@ Deno.test("a voter fetches seal keys until it can sign, and watches for a new CA
   assertEquals(asked.length, 4, "nothing is missing");
   // An authority that is about to be announced is known to nobody yet.
   const coming = agreed.keys.seal(await agreed.certificates.newAuthority("", TIMES));
-  voter.take([agreed.keys.keyOf(coming)]);
+  voter.take([agreed.keys.keyOf(coming)!]);
   assertEquals(kept(), 1);
-  voter.take([agreed.keys.keyOf(coming)], coming);
+  voter.take([agreed.keys.keyOf(coming)!], coming);
   assertEquals([kept(), voter.isComplete], [2, true]);
   agreed.copy.authorities.push(coming);
   assertEquals([voter.isComplete, voter.own.length], [true, 2]);

@@ -78,7 +78,7 @@ Deno.test("cross-signing links a CA to the three before it", async () => {
   const { agreed, begin, rotation, offered, kept, clock, certificates } = await leading(2, 1);
   const pins: string[] = [agreed.copy.authorities[0]!.pin];
   for (let change = 1; change <= 5; change++) {
-    const { authorities } = await begin(false, 7) as { authorities: JsonObject[] };
+    const { authorities } = await begin(false, 7);
     const [old, next] = agreed.copy.authorities as [AuthorityRecord, AuthorityRecord];
     assertEquals(authorities.map(({ pin, signs }) => [pin, signs]), [[old.pin, true], [
       next.pin,

@@ -1,13 +1,11 @@
 import { assertEquals, assertThrows } from "@std/assert";
-import { ClusterError, type JsonObject, type KeyPair } from "../../../lib/base/core/mod.ts";
+import { ClusterError, type KeyPair } from "../../../lib/base/core/mod.ts";
 import {
   admissionProof,
   type AdmissionRequest,
   answerProof,
   AuthorityKeys,
   CertificateIssuer,
-  parseAdmission,
-  parseRenewal,
   renewalRequest,
   type Token,
 } from "../../../lib/cluster/security/mod.ts";
@@ -20,6 +18,7 @@ import {
   UNKNOWN_TOKENS_PER_SECOND,
 } from "../../../lib/cluster/security/rules/mod.ts";
 import { settle } from "../../support/settle.ts";
+import { ADMISSION } from "../../../lib/cluster/security/admission_calls.ts";
 import { ADA, AgreedSecurity, BOB, CLUSTER, codeOf, EVE } from "./agreed_security.ts";
 
 /** How long certificates of the cluster last. */
@@ -207,16 +206,16 @@ Deno.test("a certificate is renewed until a month after its end, one at a time f
 
 Deno.test("the fields of a certificate request are strings of bounded length", () => {
   const [short, long] = ["x".repeat(64), "x".repeat(REQUEST_CHARACTERS)];
-  const wishes: [parse: (wish: JsonObject) => unknown, wish: Record<string, string>][] = [
-    [parseAdmission, { token: short, proof: short, node: short, request: long }],
-    [parseRenewal, { node: short, request: long, key: long, signature: long }],
+  const wishes: [op: string, wish: Record<string, string>][] = [
+    ["admit", { token: short, proof: short, node: short, request: long }],
+    ["renew", { node: short, request: long, key: long, signature: long }],
   ];
-  for (const [parse, wish] of wishes) {
-    assertEquals(parse({ ...wish, more: 1 }), wish);
+  for (const [op, wish] of wishes) {
+    ADMISSION.parse({ op, ...wish, more: 1 });
     for (const field of Object.keys(wish)) {
       for (const wrong of [`${wish[field]}x`, "", 5, undefined]) {
         const { code } = assertThrows(
-          () => parse({ ...wish, [field]: wrong as string }),
+          () => ADMISSION.parse({ op, ...wish, [field]: wrong }),
           ClusterError,
         );
         assertEquals(code, "BAD_REQUEST");

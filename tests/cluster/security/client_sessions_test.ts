@@ -129,8 +129,8 @@ Deno.test("a member knows the tokens of programs, and when one of them may have 
   const ends = agreed.token("client", { lifeMs: 1_000 });
   versions.push(book.version);
   const join = agreed.token("join");
-  assertEquals(book.known([ends.id, join.id, 5]).map(({ record }) => record.id), [ends.id]);
-  assertEquals([book.known("x"), book.find(ends.id)?.record.id], [[], ends.id]);
+  assertEquals(book.known([ends.id, join.id]).map(({ record }) => record.id), [ends.id]);
+  assertEquals([book.known(["x"]), book.find(ends.id)?.record.id], [[], ends.id]);
   versions.push(book.version);
   clock.time += 999;
   assertEquals(book.version, versions.at(-1));

@@ -65,13 +65,14 @@ Deno.test("a long poll returns at once for an older policy, and otherwise on a c
     ...{ epoch: 2, revision: 1, removed: [], trust: [certificate], time: clock.time },
     signing: { pin, overMs: 0 },
   };
-  const ask = (more: JsonObject) => keeper.answer(BOB, { epoch: 2, signer: "a", ...more });
+  const ask = (more: { since: number; epoch?: number }) =>
+    keeper.answer(BOB, { epoch: 2, signer: "a", ...more });
   // What it knows of another epoch counts for nothing.
-  for (const older of [{}, { since: 0 }, { since: "1" }, { since: 9, epoch: 1 }]) {
+  for (const older of [{ since: 0 }, { since: 9, epoch: 1 }]) {
     assertEquals(await ask(older), policy);
     assertEquals(keeper.known.get(BOB), { revision: 0, signer: "a" });
   }
-  let answer: JsonObject | undefined;
+  let answer: Policy | undefined;
   const wait = () => void ask({ since: 1 }).then((given) => answer = given);
   wait();
   await settle();

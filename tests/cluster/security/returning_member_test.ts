@@ -140,7 +140,7 @@ Deno.test("a self-issued certificate needs a trusted CA, and must name that vote
     );
     return [certificate, record.certificate];
   };
-  const judge = (chain: unknown, rotation?: object) => {
+  const judge = (chain: readonly string[], rotation?: object) => {
     const table = { authorities: copy.authorities, rotation: rotation as undefined };
     return selfIssued(certificates, table, subject, chain, clock.time);
   };
@@ -155,14 +155,13 @@ Deno.test("a self-issued certificate needs a trusted CA, and must name that vote
   const stolen = { step: "announced", admin: "a1" };
   assertEquals(judge(await chainBy(next), stolen).authority, next.pin);
   const [own] = await chainBy(first) as [string];
-  const wrong: [chain: unknown, rotation?: object][] = [
+  const wrong: [chain: readonly string[], rotation?: object][] = [
     [await chainBy(first), stolen],
     [await chainBy(first, { ...subject, id: BOB })],
     [await chainBy(first, { ...subject, kind: "node" })],
     [[own]],
     [[own, next.certificate]],
     [[]],
-    ["chain"],
   ];
   for (const [chain, rotation] of wrong) {
     assertEquals(assertThrows(() => judge(chain, rotation), ClusterError).code, "FORBIDDEN");

@@ -164,7 +164,7 @@ class World {
     const to = this.voters.find(({ id }) => id === node);
     if (!from.isUp || to?.isUp !== true || this.chance(0.1)) return undefined;
     if (body["op"] === "seal") return { keys: to.sharing.own };
-    to.sharing.take(body["keys"], body["authority"] as unknown as AuthorityRecord);
+    to.sharing.take(body["keys"] as string[], body["authority"] as AuthorityRecord);
     return this.chance(0.1) ? undefined : {};
   }
 

@@ -223,8 +223,15 @@ Deno.test("only voters get seal keys and operator requests", async () => {
   for (const service of [voters, members]) {
     assertEquals(await codeOf(node.ask(service!, { op: "fly" }, BOB)), "BAD_REQUEST");
   }
+  // What members ask each other is not passed on for a client, not even for an admin.
+  assertEquals(await codeOf(node.ask(SECURITY_SERVICE, { op: "seal" })), "BAD_REQUEST");
   const checkFrom = (from: NodeId) =>
-    checkCaller(node.security.services[SECURITY_SERVICE]!, {}, { from } as never, ADA);
+    checkCaller(
+      node.security.services[SECURITY_SERVICE]!,
+      { op: "token-list" },
+      { from } as never,
+      ADA,
+    );
   assertThrows(() => checkFrom(BOB), Error, "requires an admin token");
   checkFrom(ADA);
   for (const from of [undefined, ADA]) {

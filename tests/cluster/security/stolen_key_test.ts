@@ -98,7 +98,7 @@ Deno.test("a voter that nobody let in gets no key and no token, whatever its cer
   const wishes = [
     { op: "seal" },
     { op: "token-create", kind: "admin", roles: ["admin"] },
-    { op: "self-issued", key: "a".repeat(64), notAfter: 1 },
+    { op: "self-issued", chain: [...certificate.chain] },
     { op: "remove", node: cluster.member(1).node.id },
   ];
   for (const wish of wishes) {

@@ -106,7 +106,7 @@ Deno.test("a member gets only what is placed on it, and one that may not vote ha
       world.complete(client.call({ service, body, node: client.node.id }));
     const read = ask("muster.secret-values", { app: "shop", versions });
     assertMatch(await refusal(read), /^UNKNOWN_SERVICE/);
-    const write = ask(SECRETS_SERVICE, { op: "set", app: "shop", values: { B: role } });
+    const write = ask(SECRETS_SERVICE.name, { op: "set", app: "shop", values: { B: role } });
     if (role === "admin") await write;
     else assertMatch(await refusal(write), /^FORBIDDEN/);
   }

@@ -2,10 +2,10 @@ import { lossObstacle } from "../../../hosting/apps/copies/mod.ts";
 import type { VolumeList } from "../../../hosting/apps/protocol/mod.ts";
 import { isLive, sleep } from "../../../base/core/mod.ts";
 import { type MemberView, readMemberView } from "../../../base/wire/mod.ts";
-import { readTokens } from "../../access/tokens.ts";
 import { UsageError } from "../../exit_code.ts";
 import { hostTokenLines } from "../../output/host_tokens.ts";
 import { isDestination } from "../../ssh/mod.ts";
+import type { HostTokens } from "../../../cluster/security/operations/mod.ts";
 import { grantMissingTokens, revokeAdminToken, warnOfAdminToken } from "./admin_tokens.ts";
 import { failure, refuse } from "./checks.ts";
 import type { Cluster } from "./cluster.ts";
@@ -114,7 +114,7 @@ async function endMembership(
   // The member that we ask may not know a forgotten member's ID, and then needs `force` too.
   const removal = await cluster.remove(member.id, force || isForgotten);
   for (const line of hostTokenLines(removal)) session.print("err", line);
-  return readTokens(removal["keptTokens"]).map(({ id }) => id);
+  return ((removal as HostTokens).keptTokens ?? []).map(({ id }) => id);
 }
 
 function willDrain({ args }: Session, { state }: MemberView): boolean {

@@ -1,7 +1,7 @@
 /** Shared by `link` and `unlink`: the secrets in which an application gets its databases' URLs. */
 import { ClusterError } from "../../../base/core/mod.ts";
 import { APP_NAME_RULE, isAppName } from "../../../hosting/apps/config/mod.ts";
-import { checkSecretName, type SecretsSet, type SecretView } from "../../../hosting/secrets/mod.ts";
+import { checkSecretName, type SecretsSet } from "../../../hosting/secrets/mod.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { CommandContext } from "../../context.ts";
 import { UsageError } from "../../exit_code.ts";
@@ -51,13 +51,13 @@ export class LinkSecrets {
 
   /** The names of all secrets that the application has. */
   async list(): Promise<string[]> {
-    const { secrets } = await this.#ask<{ secrets: SecretView[] }>({ op: "list" });
+    const { secrets } = await askSecrets(this.#args, this.#context, { op: "list", app: this.app });
     return secrets.filter(({ isDeleted }) => !isDeleted).map(({ name }) => name);
   }
 
   /** Sets all or none. With `keep`, it throws `COMPARE_FAILED` if one has another value. */
   set(values: Record<string, string>, { keep }: { keep: boolean }): Promise<SecretsSet> {
-    return this.#ask({ op: "set", values, keep });
+    return askSecrets(this.#args, this.#context, { op: "set", app: this.app, values, keep });
   }
 
   /** Deletes an existing secret if it has this value. Otherwise returns `undefined`. */
@@ -69,10 +69,6 @@ export class LinkSecrets {
       if (ClusterError.from(error).code === "COMPARE_FAILED") return undefined;
       throw error;
     }
-    return await this.#ask({ op: "delete", name });
-  }
-
-  #ask<Reply>(request: object): Promise<Reply> {
-    return askSecrets(this.#args, this.#context, { ...request, app: this.app });
+    return await askSecrets(this.#args, this.#context, { op: "delete", app: this.app, name });
   }
 }

@@ -4,6 +4,7 @@ import { type Application, readApplication } from "../../../hosting/apps/config/
 import {
   SECRET_REQUEST_MS,
   SECRETS_SERVICE,
+  type SecretsGrowth,
   type SecretsStaged,
 } from "../../../hosting/secrets/mod.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
@@ -60,17 +61,21 @@ export function applicationOf({ file }: ConvertedApplication, image?: string): A
 export async function sendSecrets(
   { args, session: { client, signal, fence }, project }: Deployment,
   { name: app, secrets: values }: ConvertedApplication,
-  request: { readonly op: "compare" | "stage" } & JsonObject,
+  request: { readonly op: "compare" | "stage"; readonly alongside?: SecretsGrowth },
 ): Promise<SecretsStaged | undefined> {
   if (Object.keys(values).length === 0) return undefined;
   const replace = args.isOn("replace-secrets");
-  const fenced = request.op === "stage" ? fence as JsonObject : {};
-  const body = { ...request, ...fenced, app, project: project.name, values, replace };
+  const fenced = request.op === "stage" ? fence : {};
+  const whole = { ...request, ...fenced, app, project: project.name, values, replace };
   const patience = { timeoutMs: SECRET_REQUEST_MS, tryMs: SECRET_REQUEST_MS, signal };
-  return await client.askTogether(
-    patience,
-    (member, timeoutMs) => member.call({ service: SECRETS_SERVICE, body, timeoutMs, signal }),
-  ) as unknown as SecretsStaged;
+  return await SECRETS_SERVICE.call<"compare" | "stage">(
+    whole,
+    (service, body) =>
+      client.askTogether(
+        patience,
+        (member, timeoutMs) => member.call({ service, body, timeoutMs, signal }),
+      ),
+  );
 }
 
 /** Makes a cluster's error name the services that it is about. */

@@ -48,7 +48,7 @@ export function tokenText({ pin, id, secret }: Token): string {
 export function parseToken(text: string): Token | undefined {
   const found = SHAPE.exec(text.trim());
   if (found === null) return undefined;
-  const [, pin, id, secret] = found as unknown as [string, string, string, string];
+  const [, pin = "", id = "", secret = ""] = found;
   return { kind: kindOf(id) as TokenKind, pin, id, secret };
 }
 
