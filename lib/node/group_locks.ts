@@ -46,7 +46,12 @@ export function clientEviction(
 ): EvictClaims {
   return async ({ timeoutMs = CALL_TIMEOUT_MS, signal }) => {
     const list = (body: Json) =>
-      calls.call(self, { service: LOCKS_SERVICE, body, timeoutMs: Math.ceil(timeoutMs), signal });
+      calls.call(self, {
+        service: LOCKS_SERVICE.name,
+        body,
+        timeoutMs: Math.ceil(timeoutMs),
+        signal,
+      });
     const claims = await claimsTo(lock, list);
     const evicted = claims.filter(({ owner }) => owner?.startsWith(PRIVILEGED_PRINCIPAL) === false);
     await Promise.all(evicted.map(({ lease }) => state.endLease(lease)));

@@ -14,6 +14,7 @@ import {
   nestingFault,
   type NodeId,
   type Rights,
+  type Sendable,
   type SqlSession,
   TRACE_CHARACTERS,
 } from "../core/mod.ts";
@@ -52,7 +53,7 @@ export function runHandler(
  * query builder.
  */
 export function resultOfHandler(
-  result: ReturnType<ServiceHandler>,
+  result: ReturnType<ServiceHandler> | Sendable,
   context: CallContext & Pick<InternalCallOptions, "pipe">,
 ): ReturnType<ServiceHandler> {
   if (typeof result !== "object" || result === null || result instanceof Promise) return result;

@@ -7,6 +7,7 @@ import {
   type Millis,
   OUTCOME_UNKNOWN,
   type Rights,
+  type Sendable,
 } from "../core/mod.ts";
 import type { CallFate } from "./call_context.ts";
 import type { PendingCall } from "./pending_calls.ts";
@@ -74,7 +75,7 @@ export interface OutgoingRequest {
   /** The service to call. */
   service: string;
   /** The request body. */
-  body: Json;
+  body: Sendable;
   /** The target member, if the receiver is to route the call. */
   node?: string | undefined;
   /** The routing key, for the same case: see {@linkcode CallOptions}. */

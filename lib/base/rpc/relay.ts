@@ -2,11 +2,18 @@ import {
   type Clock,
   ClusterError,
   isId,
-  isJsonObject,
   type Json,
   type NodeId,
   OPERATE_NEEDS,
 } from "../core/mod.ts";
+import {
+  expect,
+  openObject,
+  reply,
+  singleService,
+  type TypeOf,
+  unchecked,
+} from "../core/shapes/mod.ts";
 import { isClusterService } from "./call_context.ts";
 import type { OutgoingRequest } from "./outgoing_call.ts";
 import type { MemberCalls } from "./rpc_client.ts";
@@ -19,11 +26,17 @@ const RELAY = "muster.relay";
 /** The second hop, from the relay to the destination. `node` is the caller. */
 const RELAYED = "muster.relayed";
 
-interface Envelope {
-  readonly node: NodeId;
-  readonly service: string;
-  readonly body: Json;
-}
+const ENVELOPE = openObject({
+  node: expect("a member's id", isId),
+  service: expect(
+    "the name of a system service other than the relay's",
+    (name) =>
+      typeof name === "string" && isClusterService(name) && name !== RELAY && name !== RELAYED,
+  ),
+}, { body: unchecked<Json>() });
+const HOP = { request: ENVELOPE, reply: reply<Json | void>() };
+
+type Envelope = TypeOf<typeof ENVELOPE>;
 
 /** Wraps a call of a system service so that the member that receives it forwards it to `node`. */
 export function relayedTo(node: NodeId, request: OutgoingRequest): OutgoingRequest {
@@ -42,50 +55,32 @@ export function relayServices(
   registry: ServiceRegistry,
   members: MemberCalls,
 ): SystemServices {
+  // Among members, exactly the voters may operate.
+  const needs = ({ service, body = null }: Envelope) =>
+    registry.callersOf(service) === "voter" ? OPERATE_NEEDS : registry.needsOf(service, body);
+  const rights = [{ description: "those of the relayed call", needs }];
+  const firstHop = singleService(RELAY, { from: "member" }, { ...HOP, rights });
+  const secondHop = singleService(RELAYED, { from: "voter" }, HOP);
   return {
-    [RELAY]: {
-      from: "member",
-      needs: (envelope) => {
-        const { service, body } = unwrap(envelope);
-        // Among members, exactly the voters may operate.
-        const isForVoters = registry.callersOf(service) === "voter";
-        return isForVoters ? OPERATE_NEEDS : registry.needsOf(service, body);
-      },
-      serve: (envelope, { from = self, deadline, signal }) => {
-        const call = unwrap(envelope);
-        const timeoutMs = Math.max(1, Math.ceil(deadline - clock.now()));
-        const body = wrap({ ...call, node: from });
-        return members.call(call.node, { service: RELAYED, body, timeoutMs, signal });
-      },
-    },
-    [RELAYED]: {
-      from: "voter",
-      serve: (envelope, outer) => {
-        const { node, service, body } = unwrap(envelope);
-        if (node === self) throw new ClusterError("BAD_REQUEST", "A node cannot relay to itself");
-        // An older relay does not know a newer service, and lets any member through to it.
-        if (registry.callersOf(service) === "voter" && !registry.mayVote(node)) {
-          throw new ClusterError("FORBIDDEN", `Only members that may vote can call "${service}"`);
-        }
-        const inner = new ServedCall(service, node, outer.deadline, body);
-        outer.onAbandoned = (reason) => inner.abandon(reason);
-        return registry.serve(body, inner, { isUnstarted: true });
-      },
-    },
+    ...firstHop.offer((call, { from = self, deadline, signal }: ServedCall) => {
+      const timeoutMs = Math.max(1, Math.ceil(deadline - clock.now()));
+      const body = wrap({ ...call, node: from });
+      return members.call(call.node, { service: RELAYED, body, timeoutMs, signal });
+    }),
+    ...secondHop.offer(({ node, service, body = null }, outer: ServedCall) => {
+      if (node === self) throw new ClusterError("BAD_REQUEST", "A node cannot relay to itself");
+      // A relay that does not have the service lets any member through to it.
+      if (registry.callersOf(service) === "voter" && !registry.mayVote(node)) {
+        throw new ClusterError("FORBIDDEN", `Only members that may vote can call "${service}"`);
+      }
+      const inner = new ServedCall(service, node, outer.deadline, body);
+      outer.onAbandoned = (reason) => inner.abandon(reason);
+      return registry.serve(body, inner, { isUnstarted: true });
+    }),
   };
 }
 
-function wrap({ node, service, body }: Envelope): Json {
+function wrap({ node, service, body = null }: Envelope): Json {
   // A draining node recognizes a long poll by its `op`, and does not wait for it.
   return { node, service, body, ...isLongPoll(service, body) && { op: "watch" } };
-}
-
-function unwrap(envelope: Json): Envelope {
-  const { node, service, body = null } = isJsonObject(envelope)
-    ? envelope
-    : {} as Partial<Envelope>;
-  const isRelayable = typeof service === "string" && isClusterService(service) &&
-    service !== RELAY && service !== RELAYED;
-  if (isId(node) && isRelayable) return { node, service, body: body as Json };
-  throw new ClusterError("BAD_REQUEST", 'A relayed call needs a "node" and a system "service"');
 }

@@ -9,6 +9,7 @@ import {
   NO_NEEDS,
   type NodeId,
   type Rights,
+  type Sendable,
 } from "../core/mod.ts";
 import {
   type CallContext,
@@ -162,8 +163,8 @@ export class ServedCall implements CallContext {
     return pipe === undefined ? noChunks() : this.#incoming ??= new ChunkReader(pipe, pipe.input);
   }
 
-  forward(service: string, body?: unknown): Json {
-    return new Forward(service, body) as unknown as Json;
+  forward(service: string, body?: unknown): Sendable {
+    return new Forward(service, body);
   }
 
   /** Tells the handler to stop, although the caller still waits for an answer. */

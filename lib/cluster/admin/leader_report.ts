@@ -1,4 +1,5 @@
 import type { Json, JsonObject, Millis, NodeId, Timer } from "../../base/core/mod.ts";
+import { reply, singleService, unchecked } from "../../base/core/shapes/mod.ts";
 import { LEADER_CHANGES, MISSING_AFTER_MS, WHY_MASTER_MS } from "./limits.ts";
 import type { Leadership } from "../consensus/mod.ts";
 import { type MembershipService, namesakeNotes, reachNotes } from "../membership/mod.ts";
@@ -7,14 +8,17 @@ import type { NodeContext } from "../../base/part/mod.ts";
 import type { Rpc, SystemServices } from "../../base/rpc/mod.ts";
 import type { MembersReport } from "./members_report.ts";
 
+const WHY_SERVICE = singleService("muster.why", { from: "member" }, {
+  request: unchecked<null>(),
+  reply: reply<JsonObject>(),
+});
+
 /** Emits and records changes of the master and the voters, with their reasons. */
 export class LeaderReport {
   /** The component's name. */
   readonly name = "leader";
   /** Lets other members fetch this node's history. */
-  readonly services: SystemServices = {
-    "muster.why": { from: "member", serve: () => this.history() as Json },
-  };
+  readonly services: SystemServices = WHY_SERVICE.offer(() => this.history());
   readonly #context: NodeContext;
   readonly #membership: MembershipService;
   readonly #consensus: Leadership;
@@ -80,9 +84,10 @@ export class LeaderReport {
   async why(): Promise<JsonObject> {
     const { leader } = this.#consensus;
     if (leader === undefined || leader === this.#context.id) return this.history();
-    const question = { service: "muster.why", body: null, timeoutMs: WHY_MASTER_MS };
+    const send = (service: string, body: Json) =>
+      this.#rpc.client.call(leader, { service, body, timeoutMs: WHY_MASTER_MS });
     try {
-      return await this.#rpc.client.call(leader, question) as JsonObject;
+      return await WHY_SERVICE.call(null, send);
     } catch {
       // The master may be leaving or dead.
       return this.history();

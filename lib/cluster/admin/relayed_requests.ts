@@ -1,14 +1,22 @@
-import {
-  ClusterError,
-  isJsonObject,
-  type Json,
-  type JsonObject,
-  type MemberKind,
-  OPERATE_NEEDS,
-  SEE_NEEDS,
-} from "../../base/core/mod.ts";
+import { ClusterError, type JsonObject, type MemberKind } from "../../base/core/mod.ts";
+import { boolean, openObject, reply, tableService } from "../../base/core/shapes/mod.ts";
+import type { ServedCall } from "../../base/rpc/mod.ts";
 import type { Part } from "../../base/part/mod.ts";
 import type { RequestTarget } from "./admin_api.ts";
+
+const NODE_SERVICE = tableService("muster.node", { from: "anyone", tag: "type" }, {
+  status: { request: openObject({}), reply: reply<JsonObject>(), rights: ["see"] },
+  leave: {
+    request: openObject({}, { force: boolean, restart: boolean }),
+    reply: reply<JsonObject>(),
+    rights: ["operate"],
+  },
+  "reload-config": {
+    request: openObject({}, { remote: boolean }),
+    reply: reply<JsonObject>(),
+    rights: ["operate"],
+  },
+});
 
 /**
  * The service `muster.node`: `status`, `leave` and `reload-config` as a voter relays them. A
@@ -22,13 +30,10 @@ export function relayedRequests(
   kind: MemberKind | undefined,
   reloadConfig: () => Promise<JsonObject>,
 ): Part {
-  const answer = async (body: Json, principal: string | undefined): Promise<JsonObject> => {
-    const { type, force, restart, remote }: JsonObject = isJsonObject(body) ? body : {};
+  const services = NODE_SERVICE.offer(async (request, { principal }: ServedCall) => {
+    const { type } = request;
     if (type === "status") return node.statusView();
-    if (type !== "leave" && type !== "reload-config") {
-      throw new ClusterError("BAD_REQUEST", 'The "type" is status, leave or reload-config');
-    }
-    if (type === "reload-config" && remote === true) {
+    if (type === "reload-config" && request.remote === true) {
       if (kind === undefined || principal !== undefined) return await reloadConfig();
       throw new ClusterError("FORBIDDEN", "Reloading a configuration needs an operator's token");
     }
@@ -37,20 +42,10 @@ export function relayedRequests(
       throw new ClusterError("FORBIDDEN", `Send "${type}" to that node directly`);
     }
     if (type === "reload-config") return await reloadConfig();
-    return await new Promise((resolve, reject) => {
-      const how = { isForced: force === true, isRestart: restart === true };
+    return await new Promise<JsonObject>((resolve, reject) => {
+      const how = { isForced: request.force === true, isRestart: request.restart === true };
       node.leave("asked to leave", { ...how, leaves: () => resolve({}) }).catch(reject);
     });
-  };
-  return {
-    name: "relayed requests",
-    services: {
-      "muster.node": {
-        from: "anyone",
-        needs: (body) =>
-          isJsonObject(body) && body["type"] === "status" ? SEE_NEEDS : OPERATE_NEEDS,
-        serve: (body, { principal }) => answer(body, principal) as Promise<Json>,
-      },
-    },
-  };
+  });
+  return { name: "relayed requests", services };
 }

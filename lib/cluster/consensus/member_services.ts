@@ -4,8 +4,8 @@ import {
   isNonEmptyString,
   type Json,
   type NodeId,
-  OPERATE_NEEDS,
 } from "../../base/core/mod.ts";
+import { reply, singleService, unchecked } from "../../base/core/shapes/mod.ts";
 import type { ServiceHandler, SystemServices } from "../../base/rpc/mod.ts";
 import { isBlobRequest } from "./blob_transfer.ts";
 import { UNSYNCED_SNAPSHOT_CALLS } from "./limits.ts";
@@ -13,8 +13,19 @@ import type { RaftNode } from "./raft_node.ts";
 import { type Release, RELEASE_SERVICE } from "./release.ts";
 import { SNAPSHOT_SERVICE, SnapshotReceiver } from "./snapshot_transfer.ts";
 
-/** The service that asks the master to transfer leadership: `{"to": ID}` or `{}`. */
-export const TRANSFER_SERVICE = "muster.transfer";
+/** Asks the master to transfer leadership to the member `to`, or else to the best voter. */
+export const TRANSFER_SERVICE = singleService("muster.transfer", { from: "anyone" }, {
+  request: unchecked<{ readonly to?: NodeId } | null>(),
+  reply: reply<NodeId>(),
+  rights: ["operate"],
+});
+
+/** Offers {@linkcode TRANSFER_SERVICE}. A `to` that cannot be an id counts as absent. */
+export function offerTransfer(transfer: (to?: NodeId) => Promise<NodeId>): SystemServices {
+  return TRANSFER_SERVICE.offer((request) =>
+    transfer(isNonEmptyString(request?.to, 64) ? request.to : undefined)
+  );
+}
 
 /** Errors in receiving a snapshot that no retry can fix. */
 const FATAL: readonly string[] = ["NEWER_CLUSTER", "STORE_FAILED"];
@@ -45,20 +56,16 @@ export function memberServices(
     if (unsynced >= UNSYNCED_SNAPSHOT_CALLS) {
       throw new ClusterError("OVERLOADED", "Earlier parts are still waiting for the disk");
     }
-    const reply = store(from, body);
+    const stored = store(from, body);
     unsynced++;
     return raft.durable().then(() => {
       unsynced--;
-      return reply;
+      return stored;
     });
-  };
-  const transfer: ServiceHandler = async (body) => {
-    const to = isJsonObject(body) && isNonEmptyString(body["to"], 64) ? body["to"] : undefined;
-    return await raft.transfer(to);
   };
   return {
     [SNAPSHOT_SERVICE]: { from: "voter", serve: snapshot },
-    [RELEASE_SERVICE]: { from: "voter", serve: (body) => release.serve(body) },
-    [TRANSFER_SERVICE]: { from: "anyone", needs: () => OPERATE_NEEDS, serve: transfer },
+    ...RELEASE_SERVICE.offer((request) => release.serve(request)),
+    ...offerTransfer((to) => raft.transfer(to)),
   };
 }

@@ -62,7 +62,7 @@ export { keptHere, type SecondCopyView } from "./copies.ts";
 export type { ConsensusCounts } from "./consensus_counts.ts";
 export type { Departures } from "./departures.ts";
 export { HANDOVER_MS } from "./limits.ts";
-export { TRANSFER_SERVICE } from "./member_services.ts";
+export { offerTransfer, TRANSFER_SERVICE } from "./member_services.ts";
 export type { Readiness } from "./readiness.ts";
 export type { ReceivedSnapshot } from "./snapshot_transfer.ts";
 export { ConsensusService } from "./consensus_service.ts";

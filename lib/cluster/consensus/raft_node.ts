@@ -4,11 +4,10 @@ import {
   isInteger,
   type Json,
   type JsonObject,
-  type LogChange,
   type MachineRunner,
-  type Message,
   type Millis,
   type NodeId,
+  type Sendable,
   Signal,
   whenDurable,
 } from "../../base/core/mod.ts";
@@ -140,7 +139,7 @@ export class RaftNode {
   start(isFounder: boolean): void {
     const { id, ports, store } = this.#context;
     const stored = store.load(LOG_PIECE_BYTES);
-    const restored = stored as unknown as Restored | undefined;
+    const restored = stored as Restored | undefined;
     this.#applied = restored?.snapshot?.index ?? 0;
     this.#readiness = new Readiness(restored);
     const consensus = new Consensus({
@@ -172,7 +171,7 @@ export class RaftNode {
       fail: (error) => this.#failed(error),
     });
     this.#running = { consensus, runner, compaction };
-    this.#replay(consensus, (stored?.rest ?? []) as unknown as Iterable<Entry[]>);
+    this.#replay(consensus, (stored?.rest ?? []) as Iterable<Entry[]>);
     const { term, config: { voters, learners } } = consensus.status();
     this.#view = { leader: undefined, term, voters, learners };
     this.step({ type: "tick" });
@@ -293,7 +292,7 @@ export class RaftNode {
    * that lack the table) if it was not committed; `TOO_LARGE` or `BAD_REQUEST` if it never can be;
    * an error with `outcome: "unknown"` if it may have been.
    */
-  async propose(data: Json, table?: string): Promise<unknown> {
+  async propose(data: Sendable, table?: string): Promise<unknown> {
     this.#checkRunning();
     checkCommandFits(data);
     const request = this.#answers.next();
@@ -409,11 +408,11 @@ export class RaftNode {
     const { id, store } = this.#context;
     switch (effect.type) {
       case "send":
-        return this.#membership.send(effect.to, effect.message as unknown as Message);
+        return this.#membership.send(effect.to, effect.message);
       case "persist":
         // Flush first, so that the followers write in parallel with this disk (D §10.2.1).
         if (store.isDurable) this.#peers.flush();
-        return this.#write(() => store.persist(effect as unknown as LogChange));
+        return this.#write(() => store.persist(effect));
       case "apply":
         return this.#apply(effect.entries);
       case "install":

@@ -2,13 +2,21 @@ import {
   type Clock,
   ClusterError,
   isId,
-  isJsonObject,
   type Json,
   LEAVING_SAY_MS,
   type Millis,
   type NodeId,
   sleep,
 } from "../../base/core/mod.ts";
+import {
+  boolean,
+  expect,
+  number,
+  openObject,
+  reply,
+  type RequestOf,
+  singleService,
+} from "../../base/core/shapes/mod.ts";
 import type { NodeContext } from "../../base/part/mod.ts";
 import type { MemberCalls } from "../../base/rpc/mod.ts";
 import type { AutopilotRunner } from "./autopilot_runner.ts";
@@ -17,8 +25,13 @@ import { LEAVING_LOOK_MS, LEAVING_RETRY_MS } from "./limits.ts";
 import type { RaftNode } from "./raft_node.ts";
 import type { HandedOver } from "./voter_drain.ts";
 
-/** The service that asks the master to release a voter. */
-export const RELEASE_SERVICE = "muster.release";
+/** Asks the master to release a voter, or with `isAsked`, whether a quorum would remain. */
+export const RELEASE_SERVICE = singleService("muster.release", { from: "voter" }, {
+  request: openObject({ node: expect("a member's id", isId) }, { forMs: number, isAsked: boolean }),
+  reply: reply<HandedOver>(),
+});
+
+type ReleaseRequest = RequestOf<typeof RELEASE_SERVICE>;
 
 /**
  * Asks the master to take away a voter's vote before the voter is removed. Removing it at once
@@ -110,29 +123,19 @@ export class Release {
   }
 
   /** Asks the master; `undefined` when there is none, or it does not answer. */
-  async #ask(body: Json, timeoutMs: Millis): Promise<HandedOver | undefined> {
+  async #ask(request: ReleaseRequest, timeoutMs: Millis): Promise<HandedOver | undefined> {
     const { leader } = this.#leaders;
     if (leader === undefined) return undefined;
-    try {
-      const request = { service: RELEASE_SERVICE, body, timeoutMs };
-      return readAnswer(await this.#rpc.call(leader, request));
-    } catch {
-      return undefined;
-    }
+    const send = (service: string, body: Json) =>
+      this.#rpc.call(leader, { service, body, timeoutMs });
+    return await RELEASE_SERVICE.call(request, send).catch(() => undefined);
   }
 
-  /**
-   * On the master: `{node, forMs}` releases a voter. With `isAsked`, it only checks whether a
-   * quorum would remain.
-   */
-  async serve(body: Json): Promise<Json> {
+  /** On the master: serves {@linkcode RELEASE_SERVICE}. */
+  async serve({ node, forMs = Infinity, isAsked }: ReleaseRequest): Promise<HandedOver> {
     const clock = this.#clock;
-    const patienceMs = this.patienceMs;
-    const { node, forMs, isAsked }: Record<string, unknown> = isJsonObject(body) ? body : {};
-    if (!isId(node)) throw new ClusterError("BAD_REQUEST", `"${RELEASE_SERVICE}" takes a "node"`);
-    const waitMs = typeof forMs === "number" ? Math.min(forMs, patienceMs) : patienceMs;
     const startedAt = clock.now();
-    const giveUpAt = startedAt + waitMs;
+    const giveUpAt = startedAt + Math.min(forMs, this.patienceMs);
     if (isAsked === true) await this.#confirmed();
     let silent: NodeId[] = [];
     while (!this.#isStopped && this.#leaders.hasVote(node)) {
@@ -161,10 +164,4 @@ export class Release {
       this.#raft.read().then(end, end);
     });
   }
-}
-
-function readAnswer(answer: Json): HandedOver {
-  if (!isJsonObject(answer) || answer["ok"] === true) return { ok: true };
-  const { silent } = answer;
-  return { ok: false, silent: Array.isArray(silent) ? silent.filter(isId) : [] };
 }

@@ -176,7 +176,7 @@ export class Snapshots {
    * followers are served from the log in memory.
    */
   accept(snapshot: SnapshotMeta): void {
-    this.#store.compact(snapshot.index, stored(snapshot));
+    this.#store.compact(snapshot.index, snapshot);
     this.#adopted();
   }
 
@@ -219,7 +219,7 @@ export class Snapshots {
   received(received: ReceivedSnapshot): ConsensusInput {
     this.#received = received;
     const { from, term, meta } = received;
-    return { type: "snapshot-received", from, term, snapshot: meta as unknown as SnapshotMeta };
+    return { type: "snapshot-received", from, term, snapshot: meta as SnapshotMeta };
   }
 
   discard(): void {
@@ -231,7 +231,7 @@ export class Snapshots {
     const received = this.#received;
     this.#received = undefined;
     invariant(received?.meta["index"] === snapshot.index, "what is installed is what arrived last");
-    this.#store.install(stored(snapshot));
+    this.#store.install(snapshot);
     received.adopt();
     this.#adopted();
   }
@@ -276,8 +276,8 @@ export class Snapshots {
       }
       // A cluster that has taken no snapshot yet starts from an empty state at index 0.
       const snapshot = this.#store.latestSnapshot() ??
-        { meta: meta as unknown as Json, chunks: [] };
-      const { index } = snapshot.meta as unknown as SnapshotMeta;
+        { meta, chunks: [] };
+      const { index } = snapshot.meta as SnapshotMeta;
       transfer.index = index;
       await sendSnapshot(rpc, to, term, snapshot);
       return isCurrent() ? { type: "snapshot-sent", to, index } : undefined;
@@ -322,12 +322,6 @@ export class Snapshots {
 function asRemoteFailure(error: unknown): never {
   if (!(error instanceof ClusterError) || error.code !== "STORE_FAILED") throw error;
   throw new ClusterError("UNREACHABLE", error.message, { cause: error });
-}
-
-type StoredMeta = Parameters<Store["install"]>[0];
-
-function stored(snapshot: SnapshotMeta): StoredMeta {
-  return snapshot as unknown as StoredMeta;
 }
 
 /**

@@ -2,9 +2,6 @@ import {
   ClusterError,
   type ClusterId,
   invariant,
-  isJsonObject,
-  isNonEmptyString,
-  type Json,
   type JsonObject,
   LINKS_TO_ALL,
   MachineRunner,
@@ -12,12 +9,12 @@ import {
   type Metric,
   type Millis,
   type NodeId,
-  SEE_NEEDS,
   SERVICES_TAG,
   Signal,
   type Timer,
   utf8Bytes,
 } from "../../base/core/mod.ts";
+import { nonEmptyString, openObject, reply, singleService } from "../../base/core/shapes/mod.ts";
 import type { AccessPolicy, NodeContext } from "../../base/part/mod.ts";
 import type { MemberCalls, SystemServices } from "../../base/rpc/mod.ts";
 import {
@@ -74,6 +71,15 @@ const RELINK_LOOK_MS: Millis = 1_000;
 /** The most members with metrics of their own, to limit the collector's cardinality. */
 const MEMBERS_NAMED = 256;
 
+/** The round-trip time of probes between two members, which it names; `null` if unknown. */
+type RoundTrip = { from: string; to: string; state: Member["state"]; roundTripMs: Millis | null };
+
+const RTT_SERVICE = singleService("muster.rtt", { from: "anyone" }, {
+  request: openObject({ to: nonEmptyString(300) }),
+  reply: reply<RoundTrip>(),
+  rights: ["see"],
+});
+
 /**
  * Runs the SWIM state machine and notifies subscribers of changes. Until the node has joined, the
  * member list is empty and inputs are ignored.
@@ -88,12 +94,8 @@ export class MembershipService {
   });
   /** `muster rtt A B` calls `muster.rtt` on A to get its probe round-trip time to B. */
   readonly services: SystemServices = {
-    "muster.rtt": {
-      from: "anyone",
-      needs: () => SEE_NEEDS,
-      serve: (body) => this.#roundTripTo(body),
-    },
-    [SERVICES_SERVICE]: { from: "member", serve: () => [...this.#lists.own] },
+    ...RTT_SERVICE.offer(({ to }) => this.#roundTripTo(to)),
+    ...SERVICES_SERVICE.offer(() => [...this.#lists.own]),
   };
   /** Emitted when a member joins, leaves, dies or changes. */
   readonly onChange: Signal<[event: MemberEvent]> = new Signal();
@@ -132,7 +134,8 @@ export class MembershipService {
     this.#peers = peers;
     this.#lists = new ServiceLists(context.id, context.ports.clock, {
       record: (id) => this.record(id),
-      fetch: async (id) => await hooks.calls.call(id, { service: SERVICES_SERVICE, body: null }),
+      fetch: (id) =>
+        SERVICES_SERVICE.call(null, (service, body) => hooks.calls.call(id, { service, body })),
       announce: () => this.step({ type: "describe" }),
       changed: (id) => this.#listChanged(id),
     });
@@ -229,11 +232,7 @@ export class MembershipService {
     }
   }
 
-  #roundTripTo(body: Json): Json {
-    const to = isJsonObject(body) ? body["to"] : undefined;
-    if (!isNonEmptyString(to, 300)) {
-      throw new ClusterError("BAD_REQUEST", '"muster.rtt" takes {"to": NODE}');
-    }
+  #roundTripTo(to: string): RoundTrip {
     const { machine } = this;
     const member = this.directory.find(to);
     const self = machine.member(this.#context.id);

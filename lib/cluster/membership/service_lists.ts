@@ -2,7 +2,6 @@ import {
   type Clock,
   isMetadataInBounds,
   isNonEmptyString,
-  type Json,
   type Millis,
   type NodeId,
   SERVICE_NAME_CHARACTERS,
@@ -11,10 +10,14 @@ import {
   SERVICES_TAG,
   type Timer,
 } from "../../base/core/mod.ts";
+import { reply, singleService, unchecked } from "../../base/core/shapes/mod.ts";
 import type { Member, MemberRecord } from "./swim/mod.ts";
 
 /** The service that returns all of a member's service names. */
-export const SERVICES_SERVICE = "muster.services";
+export const SERVICES_SERVICE = singleService("muster.services", { from: "member" }, {
+  request: unchecked<null>(),
+  reply: reply<readonly string[]>(),
+});
 
 /** Milliseconds for which changes to a long list are collected, to be gossiped as one. */
 const COLLECT_MS: Millis = 50;
@@ -28,7 +31,7 @@ type Tags = Readonly<Record<string, string>>;
 export interface ListHost {
   record(id: NodeId): Readonly<MemberRecord> | undefined;
   /** Calls `muster.services` on a member. */
-  fetch(id: NodeId): Promise<Json>;
+  fetch(id: NodeId): Promise<unknown>;
   /** Updates this node's record through `describe`. */
   announce(): void;
   /** A member's list has changed, although its record has not. */
@@ -134,7 +137,7 @@ export class ServiceLists {
   }
 }
 
-function isServiceList(value: Json): value is string[] {
+function isServiceList(value: unknown): value is string[] {
   return Array.isArray(value) && value.length <= SERVICES_PER_NODE &&
     value.every((name) => isNonEmptyString(name, SERVICE_NAME_CHARACTERS));
 }

@@ -1,15 +1,12 @@
 import {
+  type Action,
   CALL_TIMEOUT_MS,
   ClusterError,
-  isJsonObject,
   isNonEmptyString,
   type Json,
   type JsonObject,
   LEADER_WAIT_MS,
-  type Need,
-  NO_NEEDS,
   type NodeId,
-  OPERATE_NEEDS,
   type Ports,
   RESERVED_TAG_PREFIX,
   retry,
@@ -17,6 +14,15 @@ import {
   Signal,
   sleep,
 } from "../../base/core/mod.ts";
+import {
+  expect,
+  openObject,
+  reply,
+  type RequestIn,
+  type TableService,
+  tableService,
+  unchecked,
+} from "../../base/core/shapes/mod.ts";
 import type { Leadership } from "../consensus/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import type { Part, SystemServices } from "../../base/part/mod.ts";
@@ -55,7 +61,7 @@ export interface SettingKind<Setting> {
   /** Its name is also that of the component, of the master's service, and of the tag. */
   readonly table: TableKind;
   /** The rights that a member needs for a change in a secured cluster. Default: none. */
-  readonly memberNeeds?: readonly Need[];
+  readonly memberRights?: readonly Action[];
   /** Throws `BAD_REQUEST` for one that cannot be set. Default: `read`. */
   check?(value: Json): void;
   /** Reads a stored one, or throws. */
@@ -74,7 +80,7 @@ export const POLICY_KIND: SettingKind<ServicePolicy> = {
 export const ROUTE_KIND: SettingKind<Route> = {
   noun: "route",
   table: ROUTE_TABLE,
-  memberNeeds: OPERATE_NEEDS,
+  memberRights: ["operate"],
   read: (value, service) => new Route(service, value),
 };
 
@@ -122,17 +128,19 @@ export class Policies<Setting = ServicePolicy> implements Part {
     this.name = table.name;
     this.#prefix = table.livesUnder as string;
     this.#tag = RESERVED_TAG_PREFIX + table.name;
+    const forClients = tableService(
+      `muster.${noun}`,
+      { from: "anyone" },
+      changes(noun, ["operate"]),
+    );
+    const ofMaster = tableService(
+      `muster.${table.name}`,
+      { from: "member" },
+      changes(noun, kind.memberRights ?? []),
+    );
     this.services = {
-      [`muster.${noun}`]: {
-        from: "anyone",
-        needs: () => OPERATE_NEEDS,
-        serve: (body) => this.#serve(body),
-      },
-      [`muster.${table.name}`]: {
-        from: "member",
-        needs: () => kind.memberNeeds ?? NO_NEEDS,
-        serve: (body) => this.#propose(commandOf(kind, body)),
-      },
+      ...forClients.offer((change) => this.#relay(change, ofMaster)),
+      ...ofMaster.offer((change) => this.#propose(commandOf(kind, change))),
     };
     this.#node = node;
     this.#membership = membership;
@@ -164,17 +172,20 @@ export class Policies<Setting = ServicePolicy> implements Part {
   }
 
   /** Validates locally, because the master may run a different version. */
-  async #serve(body: Json): Promise<Json> {
-    const command = commandOf(this.#kind, body);
+  async #relay(change: Change, master: TableService<Changes>): Promise<Changed> {
+    const command = commandOf(this.#kind, change);
     const { read, check = read } = this.#kind;
     if (command.policy !== undefined) check(command.policy, command.service);
-    return await this.#state.leaderCalls.call(`muster.${this.name}`, body, CALL_TIMEOUT_MS);
+    return await master.call(
+      change,
+      (service, body) => this.#state.leaderCalls.call(service, body, CALL_TIMEOUT_MS),
+    );
   }
 
   /** Retries `NOT_READY`, since a new voter takes a moment to report which tables it knows. */
-  async #propose(command: PolicyCommand): Promise<Json> {
+  async #propose(command: PolicyCommand): Promise<Changed> {
     const { clock } = this.#node.ports;
-    // A table's first command ends rollback even if it is refused, or deletes nothing.
+    // Keep what would be refused, or deletes nothing, out of the log.
     const refusal = this.#kind.table.commands[command.type]?.parse({ ...command });
     if (refusal !== undefined) throw ClusterError.from(refusal.error);
     if (command.policy === undefined) {
@@ -182,7 +193,7 @@ export class Policies<Setting = ServicePolicy> implements Part {
         return { changed: false };
       }
     }
-    const propose = () => this.#table.propose(command) as Promise<{ changed: boolean }>;
+    const propose = () => this.#table.propose(command) as Promise<Changed>;
     const { changed } = await retry(clock, propose, {
       pauseMs: RETRY_MS,
       giveUpAt: clock.now() + LEADER_WAIT_MS,
@@ -239,19 +250,26 @@ export class Policies<Setting = ServicePolicy> implements Part {
   }
 }
 
-/** Parses a change request, or throws `BAD_REQUEST`. */
-function commandOf({ noun, table }: SettingKind<unknown>, body: Json): PolicyCommand {
-  const { op, service, [noun]: policy = null } = (isJsonObject(body) ? body : {}) as Record<
-    string,
-    Json
-  >;
-  if (op !== "set" && op !== "del") {
-    throw new ClusterError("BAD_REQUEST", `"muster.${noun}" takes {"op":"set"} or {"op":"del"}`);
-  }
-  if (!isNonEmptyString(service, SERVICE_NAME_CHARACTERS) || isSystemService(service)) {
-    const reason = `A ${noun} needs the name of a non-system service`;
-    throw new ClusterError("BAD_REQUEST", reason);
-  }
+type Changed = { changed: boolean };
+type Changes = ReturnType<typeof changes>;
+type Change = RequestIn<Changes>;
+
+/** The operations on a kind of setting. `set` has the new value in the field `noun`. */
+function changes(noun: string, rights: readonly Action[]) {
+  const service = expect(
+    "the name of a non-system service",
+    (name) => isNonEmptyString(name, SERVICE_NAME_CHARACTERS) && !isSystemService(name),
+  );
+  const row = {
+    request: openObject({ service }, { [noun]: unchecked<Json>() }),
+    reply: reply<Changed>(),
+    rights,
+  };
+  return { set: row, del: row };
+}
+
+function commandOf({ noun, table }: SettingKind<unknown>, change: Change): PolicyCommand {
+  const { op, service, [noun]: policy = null } = change;
   return op === "set"
     ? { type: `${table.name}-set`, service, policy }
     : { type: `${table.name}-delete`, service };

@@ -3,13 +3,20 @@ import {
   CALL_TIMEOUT_MS,
   type Clock,
   ClusterError,
-  isInteger,
   isNonEmptyString,
   type Json,
-  type JsonObject,
-  type Millis,
+  SEE_NEEDS,
   SERVICE_NAME_CHARACTERS,
 } from "../../base/core/mod.ts";
+import {
+  expect,
+  integer,
+  openObject,
+  reply,
+  singleService,
+  type TypeOf,
+  unchecked,
+} from "../../base/core/shapes/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import { isLive } from "../membership/swim/mod.ts";
 import type { Part } from "../../base/part/mod.ts";
@@ -27,10 +34,19 @@ import { chunkOf } from "../../base/streams/mod.ts";
 /** The share of its caller's time that a query waits, leaving time to report timeouts. */
 const WAITED_SHARE = 0.9;
 
+const QUERY = openObject({
+  service: expect(
+    'the name of a service that does not start with "muster."',
+    (name) => isNonEmptyString(name, SERVICE_NAME_CHARACTERS) && !isClusterService(name),
+  ),
+}, { body: unchecked<Json>(), timeoutMs: integer(1, CALL_TIMEOUT_MAX_MS) });
+
+type Query = TypeOf<typeof QUERY>;
+
 /** The component that calls a service on every member that offers it. */
 export function queries(clock: Clock, membership: MembershipService, rpc: Rpc): Part {
-  async function* answers(request: Json, context: ServedCall): AsyncGenerator<QueryAnswer> {
-    const { service, body, timeoutMs: wantedMs } = parseQuery(request);
+  async function* answers(query: Query, context: ServedCall): AsyncGenerator<QueryAnswer> {
+    const { service, body = null, timeoutMs: wantedMs = CALL_TIMEOUT_MS } = query;
     const { deadline, signal, principal, trace, traceparent, tracestate } = context;
     const leftMs = Math.max(1, Math.floor((deadline - clock.now()) * WAITED_SHARE));
     const timeoutMs = Math.min(wantedMs, leftMs);
@@ -52,33 +68,13 @@ export function queries(clock: Clock, membership: MembershipService, rpc: Rpc): 
     }
     for (const { promise } of slots) yield await promise;
   }
-  return {
-    name: "queries",
-    services: {
-      [QUERY_SERVICE]: {
-        from: "anyone",
-        needs(request) {
-          const { service, body } = parseQuery(request);
-          // Every member offers a system service, so the answers are a list of the members.
-          return isSystemService(service)
-            ? [{ action: "see" }]
-            : rpc.registry.needsOf(service, body);
-        },
-        serve: (request, context) =>
-          resultOfHandler(answers(request, context) as unknown as Json, context),
-      },
-    },
-  };
-}
-
-function parseQuery(request: Json): { service: string; body: Json; timeoutMs: Millis } {
-  const { service, body = null, timeoutMs = CALL_TIMEOUT_MS } = Object(request) as JsonObject;
-  if (!isNonEmptyString(service, SERVICE_NAME_CHARACTERS) || isClusterService(service)) {
-    const reason = 'A query needs the name of a "service" that does not start with "muster."';
-    throw new ClusterError("BAD_REQUEST", reason);
-  }
-  if (!isInteger(timeoutMs, 1, CALL_TIMEOUT_MAX_MS)) {
-    throw new ClusterError("BAD_REQUEST", `"timeoutMs" must be 1 to ${CALL_TIMEOUT_MAX_MS}`);
-  }
-  return { service, body: body as Json, timeoutMs };
+  // Every member offers a system service, so the answers are a list of the members.
+  const needs = ({ service, body = null }: Query) =>
+    isSystemService(service) ? SEE_NEEDS : rpc.registry.needsOf(service, body);
+  const services = singleService(QUERY_SERVICE, { from: "anyone" }, {
+    request: QUERY,
+    reply: reply<Json | void>(),
+    rights: [{ description: "those of the call", needs }],
+  }).offer((query, context: ServedCall) => resultOfHandler(answers(query, context), context));
+  return { name: "queries", services };
 }

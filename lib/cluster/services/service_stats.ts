@@ -1,24 +1,32 @@
 import {
   type Clock,
-  ClusterError,
   FRAME_BYTES,
-  isJsonObject,
-  type Json,
+  type JsonObject,
   LatencyHistogram,
   listing,
   type Metric,
   type Millis,
-  OPERATE_NEEDS,
-  SEE_NEEDS,
   utf8Bytes,
 } from "../../base/core/mod.ts";
+import { nullable, openObject, reply, singleService, string } from "../../base/core/shapes/mod.ts";
 import type { Part, SystemServices } from "../../base/part/mod.ts";
 import type { ServiceRegistry } from "../../base/rpc/mod.ts";
 import type { MemberStats } from "../../base/wire/mod.ts";
 import type { ServiceCalls } from "./service_calls.ts";
 
-/** The service that returns a member's `MemberStats`. */
-export const STATS_SERVICE = "muster.stats";
+/** Returns a member's statistics; with `after`, one page of the services that it calls. */
+const STATS_SERVICE = singleService("muster.stats", { from: "anyone" }, {
+  request: nullable(openObject({}, { after: string })),
+  reply: reply<MemberStats & { next?: string }>(),
+  rights: ["see"],
+});
+
+/** Returns a service's last failures. Like logs, error messages may contain anything. */
+const ERRORS_SERVICE = singleService("muster.errors", { from: "anyone" }, {
+  request: openObject({ service: string }),
+  reply: reply<{ errors: JsonObject[] }>(),
+  rights: ["operate"],
+});
 
 /**
  * Services that get their own metric label. Others are summed, because a collector keeps every
@@ -49,17 +57,8 @@ function fitted(served: MemberStats["served"]): MemberStats["served"] {
 export class ServiceStats implements Part {
   readonly name = "services";
   readonly services: SystemServices = {
-    [STATS_SERVICE]: {
-      from: "anyone",
-      needs: () => SEE_NEEDS,
-      serve: (body) => this.#page(body),
-    },
-    // Like logs, error messages may contain anything.
-    "muster.errors": {
-      from: "anyone",
-      needs: () => OPERATE_NEEDS,
-      serve: (body) => this.#errors(body),
-    },
+    ...STATS_SERVICE.offer((request) => this.#page(request?.after)),
+    ...ERRORS_SERVICE.offer(({ service }) => ({ errors: this.#errors(service) })),
   };
   readonly #clock: Clock;
   readonly #registry: ServiceRegistry;
@@ -95,22 +94,16 @@ export class ServiceStats implements Part {
     return { served, called: this.#calls.stats() };
   }
 
-  #page(body: Json): Json {
+  #page(after: string | undefined): MemberStats {
     const { served, called } = this.stats();
-    const after = isJsonObject(body) ? body["after"] : undefined;
     const page = listing("called", [...called], ({ service }) => service, after);
-    return { served: after === undefined ? served : fitted(served), ...page } as unknown as Json;
+    return { served: after === undefined ? served : fitted(served), ...page };
   }
 
-  #errors(body: Json): Json {
-    const service = isJsonObject(body) ? body["service"] : undefined;
-    if (typeof service !== "string") {
-      throw new ClusterError("BAD_REQUEST", '"muster.errors" needs a string "service"');
-    }
+  #errors(service: string): JsonObject[] {
     const offset = this.#clock.wallTime() - this.#clock.now();
-    const errors = this.#registry.errorsOf(service)
+    return this.#registry.errorsOf(service)
       .map(({ cameAt, ...error }) => ({ at: Math.round(cameAt + offset), ...error }));
-    return { errors };
   }
 
   /** The served calls' statistics, as metrics. */

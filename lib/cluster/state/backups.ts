@@ -1,8 +1,7 @@
 import {
   ClusterError,
-  isJsonObject,
-  isNonEmptyString,
   type Json,
+  type JsonObject,
   LATEST_FORMAT,
   LEADER_WAIT_MS,
   type Millis,
@@ -12,6 +11,16 @@ import {
   retry,
   type Timer,
 } from "../../base/core/mod.ts";
+import {
+  boolean,
+  integer,
+  nonEmptyString,
+  number,
+  openObject,
+  reply,
+  type RequestOf,
+  tableService,
+} from "../../base/core/shapes/mod.ts";
 import { BACKUP_SERVICE } from "./access/mod.ts";
 import { BACKUP_IDLE_MS, BACKUP_RETRY_MS, BACKUP_YIELD_MS, BACKUPS } from "./limits.ts";
 import type { ConsensusService } from "../consensus/mod.ts";
@@ -21,24 +30,39 @@ import type { State } from "./store/mod.ts";
 /** Milliseconds that another member may take for one chunk. */
 const CHUNK_TIMEOUT_MS = 10_000;
 
+const node = nonEmptyString(64);
+
+/** Downloads a backup: `begin`, then `chunk` for part 0, 1, 2, … from the `node` of that reply. */
+export const BACKUP = tableService(BACKUP_SERVICE, { from: "anyone" }, {
+  begin: {
+    request: openObject({}, { stale: boolean, node }),
+    reply: reply<{ backup: number; node: NodeId; term: number; items: number } & JsonObject>(),
+    rights: ["operate"],
+  },
+  chunk: {
+    request: openObject({ backup: number, part: integer(0) }, { node }),
+    reply: reply<BackupPart>(),
+    rights: ["operate"],
+  },
+});
+
+type BackupPart = { readonly chunk: Json } | { readonly last: true };
+type BackupRequest = RequestOf<typeof BACKUP>;
+type BackupReply = Awaited<ReturnType<typeof BACKUP.call>>;
+
 interface OpenBackup {
   readonly chunks: Iterator<unknown>;
   /** Lets the node delete blobs that were dropped since the backup began. */
   readonly unpin: () => void;
   /** The latest chunk's number. Its reply is kept in case the client retries. */
   part: number;
-  answer: Json;
+  answer?: BackupPart;
   isDone: boolean;
   readAt: Millis;
   timer: Timer;
 }
 
-/**
- * Serves consistent snapshots of the whole state in chunks. Concurrent writes are not included.
- *
- *     {op: "begin", stale?}              ─► {backup, node, term, items, format, secured?, roles?}
- *     {op: "chunk", backup, node, part}  ─► {chunk}, for part 0, 1, 2, … until {last: true}
- */
+/** Serves consistent snapshots of the whole state in chunks. Concurrent writes are not included. */
 export class Backups {
   readonly #id: NodeId;
   readonly #ports: Pick<Ports, "clock" | "random">;
@@ -70,21 +94,19 @@ export class Backups {
    *
    * @throws {ClusterError} `NO_QUORUM`, `TOO_MANY`, `BAD_REQUEST`.
    */
-  async serve(body: Json): Promise<Json> {
-    if (!isJsonObject(body)) throw bad("takes an object");
-    const { op, node } = body;
-    if (isNonEmptyString(node, 64) && node !== this.#id) return await this.#pass(node, body);
-    if (op === "chunk") return this.#next(body["backup"], body["part"]);
-    if (op !== "begin") throw bad(`has no op ${JSON.stringify(op)}`);
+  async serve(request: BackupRequest): Promise<BackupReply> {
+    const { node = this.#id } = request;
+    if (node !== this.#id) return await this.#pass(node, request);
+    if (request.op === "chunk") return this.#next(request.backup, request.part);
     const { raft } = this.#consensus;
     if (!raft.hasState) {
       const [replica] = this.#consensus.replicas();
       if (replica === undefined) {
         throw new ClusterError("NO_QUORUM", "No member with a copy of the state can be reached");
       }
-      return await this.#pass(replica, { ...body, node: replica });
+      return await this.#pass(replica, { ...request, node: replica });
     }
-    if (body["stale"] !== true) await this.#catchUp();
+    if (request.stale !== true) await this.#catchUp();
     raft.readiness.check();
     return this.#begin();
   }
@@ -109,15 +131,14 @@ export class Backups {
     }
   }
 
-  #pass(node: NodeId, body: Record<string, unknown>): Promise<Json> {
-    return this.#rpc.call(node, {
-      service: BACKUP_SERVICE,
-      body: body as Json,
-      timeoutMs: CHUNK_TIMEOUT_MS,
-    });
+  #pass(node: NodeId, request: BackupRequest): Promise<BackupReply> {
+    return BACKUP.call(
+      request,
+      (service, body) => this.#rpc.call(node, { service, body, timeoutMs: CHUNK_TIMEOUT_MS }),
+    );
   }
 
-  #begin(): Json {
+  #begin(): BackupReply {
     if (this.#open.size >= BACKUPS) this.#makeRoom();
     const ports = this.#ports;
     const node = this.#id;
@@ -129,19 +150,19 @@ export class Backups {
     const readAt = ports.clock.now();
     const timer = this.#forgetLater(id);
     const unpin = this.#consensus.raft.pinBlobs();
-    this.#open.set(id, { chunks, unpin, part: -1, answer: null, isDone: false, readAt, timer });
+    this.#open.set(id, { chunks, unpin, part: -1, isDone: false, readAt, timer });
     const { term } = this.#consensus.raft.status();
     const { count: items } = backup;
-    return { backup: id, node, term, items, format: LATEST_FORMAT, ...state.backupNotes } as Json;
+    return { backup: id, node, term, items, format: LATEST_FORMAT, ...state.backupNotes };
   }
 
-  #next(id: unknown, part: unknown): Json {
-    const backup = this.#open.get(id as number);
+  #next(id: number, part: number): BackupPart {
+    const backup = this.#open.get(id);
     if (backup === undefined) throw bad("has no such backup: it was idle for too long");
     backup.timer.cancel();
-    backup.timer = this.#forgetLater(id as number);
+    backup.timer = this.#forgetLater(id);
     backup.readAt = this.#ports.clock.now();
-    if (part === backup.part) return backup.answer;
+    if (part === backup.part && backup.answer !== undefined) return backup.answer;
     if (part !== backup.part + 1) throw bad(`gives part ${backup.part + 1} next`);
     const { done, value } = backup.chunks.next();
     backup.part++;

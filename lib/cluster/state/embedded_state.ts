@@ -2,17 +2,15 @@ import {
   isJsonObject,
   type JsonObject,
   type Metric,
-  NO_NEEDS,
   type NodeId,
-  OPERATE_NEEDS,
   type Ports,
   SEE_NEEDS,
 } from "../../base/core/mod.ts";
+import { reply, singleService, unchecked } from "../../base/core/shapes/mod.ts";
 import { ConsensusService } from "../consensus/mod.ts";
 import type { CallTracer, ServedCall, SystemService, SystemServices } from "../../base/rpc/mod.ts";
-import { Backups } from "./backups.ts";
+import { BACKUP, Backups } from "./backups.ts";
 import {
-  BACKUP_SERVICE,
   EmbeddedEngine,
   HeldLeases,
   isForLeader,
@@ -47,6 +45,13 @@ import {
   TableRegistry,
 } from "./store/mod.ts";
 import { LeaseHolders } from "./lease_holders.ts";
+
+/** Replies once the master and a majority have answered. It reveals nothing. */
+const PROBE = singleService(PROBE_SERVICE, { from: "anyone" }, {
+  request: unchecked(),
+  reply: reply<null>(),
+  rights: [],
+});
 
 /** The embedded backend: wires up this node's replica, the route to the leader and the API. */
 export class EmbeddedState implements SharedState {
@@ -123,17 +128,9 @@ export class EmbeddedState implements SharedState {
         needs: (body) => needsOf(parseStateRequest(body, STATE_SERVICE)),
         serve: (body, context) => service.serve(body, context),
       },
-      [PROBE_SERVICE]: {
-        from: "anyone",
-        needs: () => NO_NEEDS,
-        // A copy of the probe does not bypass the window, unlike this member's own.
-        serve: () => engine.get({ ...WINDOW_PROBE }).then(() => null),
-      },
-      [BACKUP_SERVICE]: {
-        from: "anyone",
-        needs: () => OPERATE_NEEDS,
-        serve: (body) => this.#backups.serve(body),
-      },
+      // A copy of the probe does not bypass the window, unlike this member's own.
+      ...PROBE.offer(() => engine.get({ ...WINDOW_PROBE }).then(() => null)),
+      ...BACKUP.offer((request) => this.#backups.serve(request)),
       [KEY_VALUE_SERVICE]: {
         from: "anyone",
         needs: (body) => needsOf(parseStateRequest(body, KEY_VALUE_SERVICE), isGroupLock),

@@ -1,5 +1,6 @@
 import type { Leadership } from "../consensus/mod.ts";
 import { ClusterError, type NodeId, sleep } from "../../base/core/mod.ts";
+import { reply, singleService, unchecked } from "../../base/core/shapes/mod.ts";
 import type { NodeContext, Part, SystemServices } from "../../base/part/mod.ts";
 import type { MemberCalls } from "../../base/rpc/mod.ts";
 import { HOLD_CALL_MS, HOLD_POLL_MS } from "./limits.ts";
@@ -14,7 +15,10 @@ import {
 } from "./store/mod.ts";
 
 /** A voter's service that tells other members whether the cluster is held. */
-const HOLD_SERVICE = "muster.hold";
+const HOLD_SERVICE = singleService("muster.hold", { from: "member" }, {
+  request: unchecked<null>(),
+  reply: reply<boolean>(),
+});
 
 /** The refusal of what must wait for `muster resume`. */
 export function heldError(what: string, app?: string): ClusterError {
@@ -33,15 +37,10 @@ export class Hold implements Part {
   /** The part's name. */
   readonly name = "hold";
   /** What members that are no voters ask. */
-  readonly services: SystemServices = {
-    [HOLD_SERVICE]: {
-      from: "member",
-      serve: () => {
-        if (this.#isVoter) return this.isHeld;
-        throw new ClusterError("NOT_READY", "This member is not a voter");
-      },
-    },
-  };
+  readonly services: SystemServices = HOLD_SERVICE.offer(() => {
+    if (this.#isVoter) return this.isHeld;
+    throw new ClusterError("NOT_READY", "This member is not a voter");
+  });
   readonly #node: NodeContext;
   readonly #consensus: Leadership;
   readonly #rpc: MemberCalls;
@@ -127,9 +126,11 @@ export class Hold implements Part {
 
   async #askVoters(): Promise<boolean> {
     if (this.#isVoter) return this.isHeld;
-    const request = { service: HOLD_SERVICE, body: null, timeoutMs: HOLD_CALL_MS };
     const ask = (voter: NodeId): Promise<boolean> =>
-      this.#rpc.call(voter, request).then((isHeld) => isHeld !== false);
+      HOLD_SERVICE.call(
+        null,
+        (service, body) => this.#rpc.call(voter, { service, body, timeoutMs: HOLD_CALL_MS }),
+      );
     return await Promise.any(this.#consensus.view.voters.map(ask)).catch(() => {
       throw new ClusterError("UNAVAILABLE", "This member has reached no voter since it started");
     });

@@ -98,8 +98,11 @@ export class LeaderCalls {
   /** Transfers leadership to `to`, or by default to the best voter: see `Node.transfer`. */
   async transfer(to: NodeId | undefined): Promise<NodeId> {
     try {
-      const body: Json = to === undefined ? {} : { to };
-      return await this.call(TRANSFER_SERVICE, body, HANDOVER_MS) as NodeId;
+      const request = to === undefined ? {} : { to };
+      return await TRANSFER_SERVICE.call(
+        request,
+        (service, body) => this.call(service, body, HANDOVER_MS),
+      );
     } catch (error) {
       // The target may lead anyway: it already did, or only the reply was lost.
       if (to !== undefined && this.#consensus.leader === to) return to;
@@ -119,7 +122,7 @@ export class LeaderCalls {
     if (signal?.aborted === true) return cancelled(service, signal, false);
     const missing = this.#consensus.missingVoters();
     return new ClusterError("NO_QUORUM", `There is no master to ask: ${noMasterText(missing)}`, {
-      details: { voters: missing as unknown as Json },
+      details: { voters: missing },
     });
   }
 

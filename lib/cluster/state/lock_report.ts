@@ -1,13 +1,13 @@
+import { type Json, type JsonObject, otherMaster, utf8Bytes } from "../../base/core/mod.ts";
 import {
-  ClusterError,
-  isInteger,
-  isJsonObject,
-  type Json,
-  type JsonObject,
-  otherMaster,
-  SEE_NEEDS,
-  utf8Bytes,
-} from "../../base/core/mod.ts";
+  expect,
+  integer,
+  openObject,
+  reply,
+  shape,
+  singleService,
+  tagged,
+} from "../../base/core/shapes/mod.ts";
 import type { ConsensusService } from "../consensus/mod.ts";
 import type { ServedCall, SystemServices } from "../../base/rpc/mod.ts";
 import type { LeaseView, LeaseWithKeys, LockView } from "../../base/wire/mod.ts";
@@ -22,26 +22,49 @@ import {
   needOfReading,
 } from "./store/mod.ts";
 
-/** The service that lists locks and leases. */
-export const LOCKS_SERVICE = "muster.locks";
-/** The master's service, to which members forward those requests. */
-const LEADER_SERVICE = "muster.leases";
+/** What to list; by default, locks. `after` is the previous page's `next`. */
+export type LocksRequest =
+  | { readonly op?: "locks"; readonly prefix?: string; readonly after?: string }
+  | { readonly op: "leases"; readonly after?: number };
 
-/**
- * Lists locks and leases from the leader, which alone knows each lease's remaining time.
- *
- *     {op: "locks", prefix?, after?}  ─► {locks, next?}     pass `next` as `after` for more
- *     {op: "leases", after?}          ─► {leases, next?}
- */
+/** One page of locks or of leases. */
+export type LocksPage = {
+  readonly locks?: readonly LockView[];
+  readonly leases?: readonly LeaseWithKeys[];
+  /** Absent on the last page. */
+  readonly next?: string | number;
+};
+
+const prefix = expect("a well-formed string", isWellFormed);
+const PAGE_REQUEST = tagged("op", {
+  locks: openObject({}, {
+    prefix,
+    after: expect('the "next" of a reply', (key) => isWellFormed(key) && lockOf(key) !== undefined),
+  }),
+  leases: openObject({}, { prefix, after: integer(1) }),
+});
+const LIST = {
+  request: shape<LocksRequest | null>(
+    { type: ["object", "null"] },
+    (body, field) => PAGE_REQUEST({ op: "locks", ...body as JsonObject }, field),
+  ),
+  reply: reply<LocksPage>(),
+};
+
+/** The service that lists locks and leases. */
+export const LOCKS_SERVICE = singleService("muster.locks", { from: "anyone" }, {
+  ...LIST,
+  rights: ["see"],
+});
+/** The master's service, to which members forward those requests. */
+const LEADER_SERVICE = singleService("muster.leases", { from: "member" }, LIST);
+
+/** Lists locks and leases from the leader, which alone knows each lease's remaining time. */
 export class LockReport {
   /** `muster.locks` for programs that may see the cluster, `muster.leases` for members. */
   readonly services: SystemServices = {
-    [LOCKS_SERVICE]: {
-      from: "anyone",
-      needs: () => SEE_NEEDS,
-      serve: (body, context) => this.#ask(body, context),
-    },
-    [LEADER_SERVICE]: { from: "member", serve: (body) => this.#answer(readRequest(body)) },
+    ...LOCKS_SERVICE.offer((request, context: ServedCall) => this.#ask(request, context)),
+    ...LEADER_SERVICE.offer((request) => this.#answer(request ?? {})),
   };
   readonly #replica: StateReplica;
   readonly #consensus: ConsensusService;
@@ -54,17 +77,15 @@ export class LockReport {
     this.#leader = leader;
   }
 
-  async #ask(body: Json, context: ServedCall): Promise<Json> {
-    readRequest(body);
+  async #ask(request: LocksRequest | null, context: ServedCall): Promise<LocksPage> {
     const leftMs = Math.max(1, Math.ceil(context.deadline - this.#replica.clock.now()));
-    return shownTo(
-      context,
-      await this.#leader.call(LEADER_SERVICE, body, leftMs, context.signal, true),
-    );
+    const send = (service: string, body: Json) =>
+      this.#leader.call(service, body, leftMs, context.signal, true);
+    return shownTo(context, await LEADER_SERVICE.call(request, send));
   }
 
   /** @throws {ClusterError} `NOT_MASTER` or `NO_QUORUM`. */
-  async #answer({ op, prefix, after }: LocksRequest): Promise<Json> {
+  async #answer(request: LocksRequest): Promise<LocksPage> {
     const { raft, leader } = this.#consensus;
     if (!raft.isLeader) throw otherMaster(leader);
     await raft.read();
@@ -74,15 +95,15 @@ export class LockReport {
       ...lease,
       leftMs: this.#replica.leaseLeftMs(lease.lease) ?? null,
     });
-    if (op === "leases") {
+    if (request.op === "leases") {
       const { items, last } = pageOf(
-        state.leaseStandings(isInteger(after) ? after : 0, LEASE_KEYS_SHOWN),
+        state.leaseStandings(request.after ?? 0, LEASE_KEYS_SHOWN),
         ({ keys, keyCount, ...lease }): LeaseWithKeys => ({ ...view(lease), keyCount, keys }),
       );
       return pageAnswer({ leases: items }, last?.lease);
     }
     const { items, last } = pageOf(
-      state.lockStandings(prefix, typeof after === "string" ? after : undefined),
+      state.lockStandings(request.prefix ?? "", request.after),
       ({ leases, ...lock }: LockStanding) => {
         const [holder, ...waiters] = leases.map(view);
         return { ...lock, holder, waiters } as LockView;
@@ -93,42 +114,17 @@ export class LockReport {
 }
 
 /** Removes from a reply the key names that the caller may not read. */
-export function shownTo(context: ServedCall, answer: Json): Json {
-  if (context.principal === undefined || !isJsonObject(answer)) return answer;
-  const { leases } = answer as unknown as { leases?: LeaseWithKeys[] };
-  if (leases === undefined) return answer;
+export function shownTo(context: ServedCall, page: LocksPage): LocksPage {
+  const { leases } = page;
+  if (context.principal === undefined || leases === undefined) return page;
   const rights = context.rights;
   const mayRead = (key: string) => rights?.allows(needOfReading(key)) === true;
   const shown = leases.map((lease) => ({ ...lease, keys: lease.keys.filter(mayRead) }));
-  return { ...answer, leases: shown } as unknown as Json;
+  return { ...page, leases: shown };
 }
 
-/** A request to `muster.locks`. */
-export interface LocksRequest {
-  /** What to list. */
-  readonly op: "locks" | "leases";
-  /** The prefix of the lock names. */
-  readonly prefix: string;
-  /** The previous page's `next`. */
-  readonly after: string | number | undefined;
-}
-
-/** Parses a request, or throws `BAD_REQUEST`. */
-export function readRequest(body: Json): LocksRequest {
-  const { op = "locks", prefix = "", after } = (body ?? {}) as JsonObject;
-  if (op !== "locks" && op !== "leases") throw bad('takes {"op":"locks"} or {"op":"leases"}');
-  if (typeof prefix !== "string" || !prefix.isWellFormed()) throw bad("takes a string as prefix");
-  const isPlace = op === "leases" ? isInteger(after, 1) : isHolderKey(after);
-  if (after !== undefined && !isPlace) throw bad('takes the "next" of an answer as "after"');
-  return { op, prefix, after: after as string | number | undefined };
-}
-
-function isHolderKey(after: unknown): boolean {
-  return typeof after === "string" && after.isWellFormed() && lockOf(after) !== undefined;
-}
-
-function bad(what: string): ClusterError {
-  return new ClusterError("BAD_REQUEST", `"${LOCKS_SERVICE}" ${what}`);
+function isWellFormed(value: unknown): value is string {
+  return typeof value === "string" && value.isWellFormed();
 }
 
 /** Fills one page. `last` is its last item if more follow. */
@@ -150,6 +146,6 @@ export function pageOf<Standing, View>(
 }
 
 /** Builds the reply from a page and the cursor of the next. */
-export function pageAnswer(page: object, next: string | number | undefined): Json {
-  return { ...page, ...next === undefined ? {} : { next } } as Json;
+export function pageAnswer(page: LocksPage, next: LocksPage["next"]): LocksPage {
+  return next === undefined ? page : { ...page, next };
 }

@@ -1,4 +1,4 @@
-import type { Clock, ClusterError, Json, JsonObject, Millis, NodeId } from "../../base/core/mod.ts";
+import type { Clock, ClusterError, JsonObject, Millis, NodeId } from "../../base/core/mod.ts";
 import { type ConsensusService, keptHere } from "../consensus/mod.ts";
 import {
   cancelled,
@@ -108,7 +108,7 @@ export class MemberRoute implements StateRoute {
     const ending = new AbortController();
     const answer = this.#rpc.call(node, {
       service: STATE_SERVICE,
-      body: request as unknown as Json,
+      body: request,
       timeoutMs,
       signal: ending.signal,
     });

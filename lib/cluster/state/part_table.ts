@@ -1,4 +1,3 @@
-import type { Json } from "../../base/core/mod.ts";
 import type { ConsensusService } from "../consensus/mod.ts";
 import { type AskOptions, resultOf, type StateEngine } from "./access/mod.ts";
 import { namingOlder } from "./state_errors.ts";
@@ -71,7 +70,7 @@ export class PartTable<Table extends ReplicatedTable, Command extends object>
 
   /** See {@linkcode AgreedTable.apply}. */
   async apply(command: Command, options?: AskOptions): Promise<unknown> {
-    const outcome: Outcome = await this.#engine.apply(command as unknown as StateCommand, options);
+    const outcome: Outcome = await this.#engine.apply(command as StateCommand, options);
     return resultOf<unknown>(outcome);
   }
 
@@ -79,7 +78,7 @@ export class PartTable<Table extends ReplicatedTable, Command extends object>
   async propose(command: Command): Promise<unknown> {
     const { name } = this.#kind;
     try {
-      const outcome = await this.#consensus.raft.propose(command as unknown as Json, name);
+      const outcome = await this.#consensus.raft.propose(command, name);
       return resultOf<unknown>(outcome as Outcome);
     } catch (error) {
       throw namingOlder(error, name, (node) => this.#consensus.nameOf(node));

@@ -1,4 +1,4 @@
-import { ClusterError, type Json } from "../../base/core/mod.ts";
+import { ClusterError, type Json, type Sendable } from "../../base/core/mod.ts";
 import type { NodeContext, Part } from "../../base/part/mod.ts";
 import type { CallTracer, MemberCalls, SystemService } from "../../base/rpc/mod.ts";
 import {
@@ -66,7 +66,7 @@ export function servedBy(engine: StateEngine, holders?: LeaseHolders): SystemSer
       else watches.delete(principal);
     }
   };
-  return async (body, context) => {
+  return async (body, context): Promise<Sendable> => {
     const { deadline, principal, traceparent } = context;
     const timeoutMs = Math.max(1, deadline - engine.clock.now());
     const asked = parseStateRequest(body, KEY_VALUE_SERVICE);
@@ -75,9 +75,7 @@ export function servedBy(engine: StateEngine, holders?: LeaseHolders): SystemSer
     // Other requests end at their deadline, which saves creating a signal.
     const signal = asked.op === "watch" ? context.signal : undefined;
     const options = { signal, timeoutMs, traceparent };
-    if (principal === undefined) {
-      return await askEngine(engine, request, options) as unknown as Json;
-    }
+    if (principal === undefined) return await askEngine(engine, request, options);
     const answer = () => askShown(engine, request, options, context.rights);
     return await (asked.op === "watch" ? watching(principal, answer) : answer()) as Json;
   };

@@ -3,6 +3,7 @@ import {
   type Json,
   MachineRunner,
   type Millis,
+  type Sendable,
   type Timer,
 } from "../../base/core/mod.ts";
 import type { ConsensusService, MachineReader, ReplicatedMachine } from "../consensus/mod.ts";
@@ -47,7 +48,7 @@ export class StateReplica implements ReplicatedMachine {
       clock,
       this.#lessor,
       { type: "tick" },
-      ({ command }) => this.#propose(command as unknown as Json),
+      ({ command }) => this.#propose(command),
     );
     consensus.onLeading.subscribe((isLeading) =>
       this.#leases.input(
@@ -146,11 +147,11 @@ export class StateReplica implements ReplicatedMachine {
   #compact(): void {
     if (!this.#consensus.raft.isLeader) return;
     const compaction = proposeCompaction(this.#state);
-    if (compaction !== undefined) this.#propose(compaction as unknown as Json);
+    if (compaction !== undefined) this.#propose(compaction);
   }
 
   /** Proposes without waiting. If the command is not committed, the next leader proposes it. */
-  #propose(command: Json): void {
+  #propose(command: Sendable): void {
     this.#consensus.raft.propose(command).catch(() => {});
   }
 

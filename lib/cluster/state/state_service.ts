@@ -7,6 +7,7 @@ import {
   otherMaster,
   type Random,
   randomId,
+  type Sendable,
   WATCH_POLL_MS,
 } from "../../base/core/mod.ts";
 import type { ConsensusService } from "../consensus/mod.ts";
@@ -59,11 +60,11 @@ export class StateService {
   }
 
   /** Serves another member's request like `answer`, or throws `BAD_REQUEST`. */
-  async serve(body: Json, context: Pick<CallContext, "signal">): Promise<Json> {
+  async serve(body: Json, context: Pick<CallContext, "signal">): Promise<Sendable> {
     const request = parseStateRequest(body, STATE_SERVICE);
     const newer = this.#newerIn(request);
     if (newer !== undefined) this.#refuseNewer(newer);
-    return await this.answer(request, context.signal) as unknown as Json;
+    return await this.answer(request, context.signal);
   }
 
   /** Whether this version supports all the commands in the request. */
@@ -161,7 +162,7 @@ export class StateService {
       const { revision } = this.#replica.state;
       return Promise.resolve({ ok: false, revision, error: known.error });
     }
-    return this.#consensus.raft.propose(command as unknown as Json, table) as Promise<Outcome>;
+    return this.#consensus.raft.propose(command, table) as Promise<Outcome>;
   }
 
   /** Proposes a command of an extension table. The error names any nodes too old to support it. */

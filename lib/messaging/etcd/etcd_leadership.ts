@@ -6,6 +6,7 @@ import {
   leadershipMessage,
   type MemberDepartures,
   type MissingVoters,
+  offerTransfer,
   parseLeadership,
   type StateOwner,
   TRANSFER_SERVICE,
@@ -14,13 +15,10 @@ import {
 import {
   ClusterError,
   type ClusterId,
-  isJsonObject,
-  isNonEmptyString,
   type JsonObject,
   type Metric,
   type Millis,
   type NodeId,
-  OPERATE_NEEDS,
   Signal,
   sleep,
   type Timer,
@@ -80,16 +78,7 @@ export class EtcdLeadership implements Leadership {
       receive: ({ member }, told) => this.leaderTold(member, told),
     },
   };
-  readonly services: SystemServices = {
-    [TRANSFER_SERVICE]: {
-      from: "anyone",
-      needs: () => OPERATE_NEEDS,
-      serve: async (body) => {
-        const to = isJsonObject(body) && isNonEmptyString(body["to"], 64) ? body["to"] : undefined;
-        return await this.#handOver(to);
-      },
-    },
-  };
+  readonly services: SystemServices = offerTransfer((to) => this.#handOver(to));
   readonly #context: NodeContext;
   readonly #names: VoterNames;
   readonly #membership: MembershipService;
@@ -288,7 +277,7 @@ export class EtcdLeadership implements Leadership {
   /** Asks a master being removed to hand over. An unresponsive one leads until its lease ends. */
   async #depose(node: NodeId): Promise<void> {
     if (node !== this.leader) return;
-    const request = { service: TRANSFER_SERVICE, body: {}, timeoutMs: HANDOVER_MS };
+    const request = { service: TRANSFER_SERVICE.name, body: {}, timeoutMs: HANDOVER_MS };
     await this.#rpc.call(node, request).catch(() => {});
   }
 

@@ -1,15 +1,14 @@
-import { type Json, SEE_NEEDS } from "../../base/core/mod.ts";
-import type { SystemServices } from "../../base/rpc/mod.ts";
+import type { ServedCall, SystemServices } from "../../base/rpc/mod.ts";
 import type { LeaseView, LockView } from "../../base/wire/mod.ts";
 import { type KeyValue, resultOf } from "../../cluster/state/access/mod.ts";
 import type { EtcdEngine } from "./engine/mod.ts";
 import {
   LEASE_KEYS_SHOWN,
   LOCKS_SERVICE,
+  type LocksPage,
   type LocksRequest,
   pageAnswer,
   pageOf,
-  readRequest,
   shownTo,
 } from "../../cluster/state/mod.ts";
 import { compareKeys, LOCK_PREFIX, lockKey, lockOf } from "../../cluster/state/store/mod.ts";
@@ -27,24 +26,21 @@ interface ClaimedLock {
 
 /** Serves `muster.locks` from etcd on any member. It lists only leases that have state keys. */
 export class EtcdLockReport {
-  readonly services: SystemServices = {
-    [LOCKS_SERVICE]: {
-      from: "anyone",
-      needs: () => SEE_NEEDS,
-      serve: async (body, context) => shownTo(context, await this.#answer(readRequest(body))),
-    },
-  };
+  readonly services: SystemServices = LOCKS_SERVICE.offer(async (request, context: ServedCall) =>
+    shownTo(context, await this.#answer(request ?? {}))
+  );
   readonly #engine: EtcdEngine;
 
   constructor(engine: EtcdEngine) {
     this.#engine = engine;
   }
 
-  async #answer(request: LocksRequest): Promise<Json> {
-    return request.op === "leases" ? await this.#leases(request) : await this.#locks(request);
+  async #answer(request: LocksRequest): Promise<LocksPage> {
+    if (request.op === "leases") return await this.#leases(request.after);
+    return await this.#locks(request.prefix, request.after);
   }
 
-  async #locks({ prefix, after }: LocksRequest): Promise<Json> {
+  async #locks(prefix = "", after?: string): Promise<LocksPage> {
     const claims = new Map<string, KeyValue[]>();
     for await (const claim of this.#keys(LOCK_PREFIX + prefix)) {
       const name = lockOf(claim.key);
@@ -55,7 +51,7 @@ export class EtcdLockReport {
         name,
         queue: claimed.toSorted((a, b) => a.createRevision - b.createRevision),
       }))
-      .filter((lock) => typeof after !== "string" || compareKeys(holderOf(lock), after) > 0)
+      .filter((lock) => after === undefined || compareKeys(holderOf(lock), after) > 0)
       .toSorted((a, b) => compareKeys(holderOf(a), holderOf(b)));
     const first = firstOf(queues, ({ queue }) => queue.length);
     const known = await this.#lives(first.flatMap(({ queue }) => queue.map(leaseOf)));
@@ -66,7 +62,7 @@ export class EtcdLockReport {
     return pageAnswer({ locks: items }, last && holderOf(last));
   }
 
-  async #leases({ after }: LocksRequest): Promise<Json> {
+  async #leases(after = 0): Promise<LocksPage> {
     const keysOf = new Map<number, string[]>();
     for await (const { key, lease } of this.#keys("")) {
       if (lease === undefined) continue;
@@ -74,14 +70,14 @@ export class EtcdLockReport {
       if (known === undefined) keysOf.set(lease, [key]);
       else known.push(key);
     }
-    const leases = [...keysOf.keys()].filter((lease) => lease > Number(after ?? 0))
+    const leases = [...keysOf.keys()].filter((lease) => lease > after)
       .toSorted((a, b) => a - b);
     const first = firstOf(leases, () => 1);
     const known = await this.#lives(first);
     const { items, last = lastOf(first, leases) } = pageOf(first, (lease) => {
       const keys = keysOf.get(lease) ?? [];
       const shown = { keyCount: keys.length, keys: keys.slice(0, LEASE_KEYS_SHOWN) };
-      return { ...known.get(lease), ...shown };
+      return { ...known.get(lease) as LeaseView, ...shown };
     });
     return pageAnswer({ leases: items }, last);
   }

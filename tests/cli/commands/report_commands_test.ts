@@ -162,8 +162,6 @@ Deno.test("tokens are listed with their purpose and expiry", async () => {
     { id: "a", kind: "voter", usesLeft: 1, expiresAt: 0, note: "rack 1" },
     { id: "b", kind: "join", usesLeft: null, expiresAt: null, note: "" },
     { id: "c", kind: "client", roles: ["x", "y"], usesLeft: null, expiresAt: null, note: "" },
-    { id: "d", kind: "client", roles: 5, usesLeft: null, expiresAt: null, note: "" },
-    "odd",
   ];
   const { out } = await runWith(["token", "list"], telling({}, { tokens }));
   assertEquals(out.split("\n").map((line) => line.split(/ {2,}/)), [
@@ -171,7 +169,6 @@ Deno.test("tokens are listed with their purpose and expiry", async () => {
     ["a", "a machine that may vote", "1", "1970-01-01T00:00:00.000Z", "rack 1"],
     ["b", "a machine", "any", "-", "-"],
     ["c", "x, y", "any", "-", "-"],
-    ["d", "any", "-", "-"],
   ]);
   const wishes: [args: string[], wish: object | undefined][] = [
     [["--voter"], { kind: "voter", uses: 1, lifeMs: 3_600_000 }],

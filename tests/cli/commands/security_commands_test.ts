@@ -42,7 +42,7 @@ Deno.test("an admin sees, makes and changes the roles of a cluster, and its auth
 Deno.test("a CA rotation shows which members it waits for, and for what", async () => {
   const authorities = [
     { pin: "0123456789abcdef", signs: true, certificate: "ONE\n" },
-    ...["odd", { pin: "fedcba9876543210", signs: false, certificate: "TWO\n" }],
+    { pin: "fedcba9876543210", signs: false, certificate: "TWO\n" },
   ];
   const table: [view: object, says: string[]][] = [
     [{ step: null }, []],

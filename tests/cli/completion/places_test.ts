@@ -20,7 +20,7 @@ const CALLS: Readonly<Record<string, (body: { op: string; prefix?: string }) => 
     locks: [{ name: "door", waiters: [] }, { name: "gate", waiters: [{}, {}] }],
   }),
   "muster.serving": () => ({ programs: [{ program: "resize", services: [], workers: [] }] }),
-  "muster.security": () => ({ roles: { client: ["call", "see"], odd: 5 } }),
+  "muster.security": () => ({ roles: { client: ["call", "see"], none: [] } }),
 };
 
 const cluster: Answer = ({ type, service, body }: Message) => {
@@ -65,7 +65,7 @@ Deno.test("names from the cluster are offered with a description", async () => {
     ["services ", ["greet\toffered by 2 members", "sum\toffered by ada"]],
     ["restart ", ["resize\ton ada, bob"]],
     ["locks ", ["door\theld", "gate\theld, 2 wait"]],
-    ["token create --role ", ["client\tcall see", "odd\t"]],
+    ["token create --role ", ["client\tcall see", "none\t"]],
     ["kv get ", ["jobs/1\t", "jobs/2\t"]],
     ["kv get $", ["$muster/a\t"]],
   ]);

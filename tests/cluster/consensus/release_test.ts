@@ -1,8 +1,8 @@
-import { assertEquals, assertRejects } from "@std/assert";
+import { assertEquals, assertThrows } from "@std/assert";
 import { ClusterError, type Json, LEAVING_SAY_MS, type Ports } from "../../../lib/base/core/mod.ts";
 import { LEAVING_LOOK_MS, LEAVING_RETRY_MS } from "../../../lib/cluster/consensus/limits.ts";
 import { Departures } from "../../../lib/cluster/consensus/departures.ts";
-import { Release } from "../../../lib/cluster/consensus/release.ts";
+import { Release, RELEASE_SERVICE } from "../../../lib/cluster/consensus/release.ts";
 import type { VoterDrain } from "../../../lib/cluster/consensus/voter_drain.ts";
 import type { NodeEvent } from "../../../lib/base/wire/mod.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
@@ -20,7 +20,7 @@ class Mastery {
   silent: string[] = [SILENT];
   released = 0;
   confirmed = Promise.withResolvers<void>();
-  answer: (body: Json) => Promise<Json> = (body) => this.release.serve(body);
+  answer: (body: Json) => Promise<Json> = (body) => this.release.serve(RELEASE_SERVICE.parse(body));
   readonly #context = {
     id: SELF,
     ports: { clock: this.clock } as unknown as Ports,
@@ -79,12 +79,11 @@ class Mastery {
 
 Deno.test("a voter is released at once if a quorum remains, and otherwise waits up to the timeout", async () => {
   const refused = { ok: false, silent: [SILENT] };
-  const table: [forMs: Json, isDone: boolean, comes: Json, at: number][] = [
+  const table: [forMs: number, isDone: boolean, comes: Json, at: number][] = [
     [5_000, true, { ok: true }, 0],
     [1_000, false, refused, 1_000],
     [0, false, refused, 0],
     [PATIENCE_MS + 5_000, false, refused, PATIENCE_MS],
-    ["odd", false, refused, PATIENCE_MS],
   ];
   for (const [forMs, isDone, comes, at] of table) {
     const mastery = new Mastery();
@@ -124,7 +123,7 @@ Deno.test("only the master lets voters go, and only those that are named", async
   const mastery = new Mastery();
   mastery.leader = VOTER;
   for (const body of [null, [], "x", {}, { node: 5 }, { node: "x" }] as Json[]) {
-    const error = await assertRejects(() => mastery.release.serve(body), ClusterError);
+    const error = assertThrows(() => RELEASE_SERVICE.parse(body), ClusterError);
     assertEquals(error.code, "BAD_REQUEST");
   }
   const serving = mastery.release.serve({ node: VOTER });

@@ -29,6 +29,12 @@ const OPERATIONS: Readonly<Record<string, Json[]>> = {
   "muster.direct": ["ticket", "collect"]
     .map((op) => ({ op, service: "a", socket: `muster-${"0".repeat(32)}` })),
   "muster.security": ["token-list", "ca-status"].map((op) => ({ op })),
+  "muster.backup": [{ op: "begin" }, { op: "chunk", backup: 1, part: 0 }],
+  "muster.errors": [{ service: "greet" }],
+  "muster.node": ["status", "leave", "reload-config"].map((type) => ({ type })),
+  "muster.policy": ["set", "del"].map((op) => ({ op, service: "greet" })),
+  "muster.route": ["set", "del"].map((op) => ({ op, service: "greet" })),
+  "muster.rtt": [{ to: "a" }],
   "muster.query": [{ service: "greet" }],
   "muster.publish": [{ events: [{ topic: "a", body: 1 }] }],
   "muster.subscribe": [{ pattern: "a" }],

@@ -13,7 +13,7 @@ import {
   BACKUPS,
 } from "../../../lib/cluster/state/limits.ts";
 import { BACKUP_SERVICE } from "../../../lib/cluster/state/access/mod.ts";
-import { Backups } from "../../../lib/cluster/state/backups.ts";
+import { BACKUP, Backups } from "../../../lib/cluster/state/backups.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { failureOf } from "../../support/local_cluster.ts";
 
@@ -46,7 +46,6 @@ function backupsOf(chunks: number | undefined, replicas: NodeId[] = []) {
         backup: () =>
           Object.assign(Array.from({ length: chunks ?? 0 }, (_, at) => at), {
             count: 9,
-            types: [],
           }) as never,
         backupNotes: {},
       },
@@ -60,7 +59,7 @@ function backupsOf(chunks: number | undefined, replicas: NodeId[] = []) {
     },
     (cause) => new ClusterError("NO_QUORUM", "nobody leads", { cause }),
   );
-  const serve = (body: unknown) => backups.serve(body as Json);
+  const serve = async (body: unknown): Promise<unknown> => await backups.serve(BACKUP.parse(body));
   const begin = async () => (await serve({ op: "begin" }) as { backup: number }).backup;
   const chunk = (backup: unknown, part: unknown) => serve({ op: "chunk", backup, part });
   return { clock, passed, reads, copy, backups, serve, begin, chunk };

@@ -4,7 +4,7 @@ import { ClusterError, type Json, type Need, type Rights } from "../../../lib/ba
 import { ServedCall } from "../../../lib/base/rpc/mod.ts";
 import type { LeaderCalls } from "../../../lib/cluster/state/leader_calls.ts";
 import { LOCKS_PAGE_BYTES } from "../../../lib/cluster/state/limits.ts";
-import { LockReport, pageOf, readRequest } from "../../../lib/cluster/state/lock_report.ts";
+import { LockReport, LOCKS_SERVICE, pageOf } from "../../../lib/cluster/state/lock_report.ts";
 import type { StateReplica } from "../../../lib/cluster/state/state_replica.ts";
 import { failureOf } from "../../support/local_cluster.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
@@ -34,7 +34,6 @@ Deno.test("a lease listing shows only the key names that the caller may read", a
     leases: [{ lease: 7, keyCount: 2, keys: ["mine/a"] }],
   });
   assertEquals(await heardBy("client:c1", { locks: [] }), { locks: [] });
-  assertEquals(await heardBy("client:c1", null), null);
 });
 
 /** A node's state with leases of that id and TTL. */
@@ -99,21 +98,21 @@ Deno.test("what is not a question about locks is refused before the master is as
   assertEquals((await failureOf(ask("muster.locks", { op: "keys" }))).code, "BAD_REQUEST");
   assertEquals(one.calls, []);
   state.stop();
-  const refused: [body: Json, says: string][] = [
-    [{ op: "keys" }, 'takes {"op":"locks"} or {"op":"leases"}'],
-    [{ prefix: 1 }, "takes a string as prefix"],
-    [{ prefix: "\ud800" }, "takes a string as prefix"],
-    [{ after: 5 }, 'takes the "next" of an answer as "after"'],
-    [{ after: "job" }, 'takes the "next" of an answer as "after"'],
-    [{ after: "$lock/\ud800/5" }, 'takes the "next" of an answer as "after"'],
-    [{ op: "leases", after: 0 }, 'takes the "next" of an answer as "after"'],
-    [{ op: "leases", after: "$lock/job/5" }, 'takes the "next" of an answer as "after"'],
+  const refused: [body: Json, field: string][] = [
+    [{ op: "keys" }, "op"],
+    [{ prefix: 1 }, "prefix"],
+    [{ prefix: "\ud800" }, "prefix"],
+    [{ after: 5 }, "after"],
+    [{ after: "job" }, "after"],
+    [{ after: "$lock/\ud800/5" }, "after"],
+    [{ op: "leases", after: 0 }, "after"],
+    [{ op: "leases", after: "$lock/job/5" }, "after"],
   ];
-  for (const [body, says] of refused) {
-    const { code, message } = assertThrows(() => readRequest(body), ClusterError);
-    assertEquals([code, message], ["BAD_REQUEST", `"muster.locks" ${says}`]);
+  for (const [body, field] of refused) {
+    const { code } = assertThrows(() => LOCKS_SERVICE.parse(body), ClusterError, `"${field}" must`);
+    assertEquals(code, "BAD_REQUEST");
   }
-  assertEquals(readRequest({ op: "leases", after: 1 }).after, 1);
+  assertEquals(LOCKS_SERVICE.parse({ op: "leases", after: 1 })?.after, 1);
 });
 
 Deno.test("more locks than an answer has room for are told page by page", async () => {

@@ -38,7 +38,7 @@ class SecretsWorld {
     return this.cluster.master as SecuredMember;
   }
 
-  call<Reply>(body: Json, { node } = this.master, service = SECRETS_SERVICE): Promise<Reply> {
+  call<Reply>(body: Json, { node } = this.master, service = SECRETS_SERVICE.name): Promise<Reply> {
     // As if the member had checked an admin's token, or claimed to have.
     const options = { node: node.id, timeoutMs: 20_000, rights: { allows: () => true } };
     return node.call<Reply>(service, body, options);

@@ -157,5 +157,5 @@ function parseSlot(line: string): Slot | undefined {
   const text = line.slice(at + 1).trimEnd();
   if (at < 1 || line.slice(0, at) !== String(crc32(text))) return undefined;
   const slot: unknown = JSON.parse(text);
-  return isJsonObject(slot) ? { ...NOTHING_HELD, ...slot } as unknown as Slot : undefined;
+  return isJsonObject(slot) ? { ...NOTHING_HELD, ...slot } as Slot : undefined;
 }

@@ -2,11 +2,11 @@ import { crc32 } from "node:zlib";
 import type { Json } from "../../core/mod.ts";
 
 /** The latest snapshot, as the `meta` table has it. */
-export interface SnapshotRow {
+export type SnapshotRow = {
   meta: Json & { index: number };
   /** The number of chunks; 0 for a new cluster's initial snapshot. */
   chunks: number;
-}
+};
 
 /** Some consecutive entries that were made durable together. */
 export interface LogRow {

@@ -387,7 +387,7 @@ export class SqliteStore implements Store {
   }
 
   #snapshot(): SnapshotRow | undefined {
-    return this.#get("snapshot") as unknown as SnapshotRow | undefined;
+    return this.#get("snapshot") as SnapshotRow | undefined;
   }
 
   *#readChunks({ meta: { index }, chunks }: SnapshotRow): Generator<Json, void, void> {

@@ -7,7 +7,7 @@ export type Term = number;
 export type Index = number;
 
 /** The nodes that take part in Raft. Voters and learners never overlap. */
-export interface Config {
+export type Config = {
   /** Nodes that vote and count towards a majority. */
   voters: NodeId[];
   /** Nodes that receive the log but do not vote. */
@@ -22,13 +22,13 @@ export interface Config {
    * promoted, no durable voter is removed as surplus.
    */
   vacant?: true;
-}
+};
 
 /** An entry is the no-op that starts a term, a state command, or a new configuration. */
 export type EntryType = "noop" | "command" | "config";
 
 /** One entry of the log. */
-export interface Entry {
+export type Entry = {
   /** Its position in the log, from 1. */
   index: Index;
   /** The term of the leader that appended it. */
@@ -42,20 +42,20 @@ export interface Entry {
    * clients cannot set it: a command that an older version accepted never has it.
    */
   table?: string;
-}
+};
 
 /** Describes a snapshot, which covers all entries up to and including `index`. */
-export interface SnapshotMeta {
+export type SnapshotMeta = {
   /** The last entry that it covers. */
   index: Index;
   /** The term of the entry at `index`. */
   term: Term;
   /** The configuration in force at `index`. */
   config: Config;
-}
+};
 
 /** The durable state that a node loads at restart, exactly as the `persist` effects left it. */
-export interface Restored {
+export type Restored = {
   /** The newest term that this node has seen. */
   term: Term;
   /** The candidate that it voted for in that term, or `null`. */
@@ -66,14 +66,14 @@ export interface Restored {
   commit?: Index;
   /** Consecutive entries in order; those that the snapshot covers are ignored. */
   entries: Entry[];
-}
+};
 
 /** The empty configuration of a node that has not received one yet. */
 export const NO_CONFIG: Config = Object.freeze({ voters: [], learners: [] });
 
 /** The configuration that a `config` entry carries. */
 export function configOf(entry: Entry): Config {
-  return entry.data as unknown as Config;
+  return entry.data as Config;
 }
 
 /** Whether a node has a data directory, and so keeps its log across restarts. */

@@ -195,7 +195,7 @@ export class Leader {
       const reason = "With two voters, the leader must transfer leadership before it leaves";
       return this.refuse(request, "BAD_REQUEST", reason);
     }
-    const index = this.#append("config", config as unknown as Json);
+    const index = this.#append("config", config);
     replica.expect(index, request);
     for (const node of this.#progress.keys()) {
       const isMember = config.voters.includes(node) || config.learners.includes(node);

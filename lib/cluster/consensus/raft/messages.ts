@@ -1,7 +1,7 @@
 import type { Entry, Index, Term } from "./entry.ts";
 
 /** Requests a vote or a pre-vote (dissertation §3.4, §9.6). */
-export interface VoteRequest {
+export type VoteRequest = {
   /** RequestVote in the Raft paper (§5.2). */
   type: "vote-request";
   /** The candidate's term. For a pre-vote, the term that it would enter. */
@@ -14,10 +14,10 @@ export interface VoteRequest {
   lastTerm: Term;
   /** The leader requested this election (§3.10), so leader stickiness does not apply. */
   transfer: boolean;
-}
+};
 
 /** Answers a {@linkcode VoteRequest}. */
-export interface Vote {
+export type Vote = {
   /** The message type. */
   type: "vote";
   /** The request's term when granted, else the voter's own. */
@@ -26,10 +26,10 @@ export interface Vote {
   pre: boolean;
   /** Whether the vote is granted. */
   granted: boolean;
-}
+};
 
 /** Replicates entries. Without entries it is a heartbeat or a commit index update (§3.5). */
-export interface Append {
+export type Append = {
   /** AppendEntries in the Raft paper (§5.3). */
   type: "append";
   /** The leader's term. */
@@ -54,10 +54,10 @@ export interface Append {
   sentAt: number;
   /** The leader's election timeout, if it differs from the default. See {@linkcode Pace}. */
   electionTimeoutMs?: number;
-}
+};
 
 /** Answers an {@linkcode Append} or a received snapshot. */
-export interface Appended {
+export type Appended = {
   /** The message type. */
   type: "appended";
   /** The follower's term. */
@@ -82,30 +82,30 @@ export interface Appended {
    * `index` 0, so that it never counts towards a commit.
    */
   received?: Index;
-}
+};
 
 /** Tells the target of a leadership transfer to start its election now (§3.10). */
-export interface TimeoutNow {
+export type TimeoutNow = {
   /** The message type. */
   type: "timeout-now";
   /** The leader's term. */
   term: Term;
   /** Set if the leader hands over because its disk is stalled. */
   stalled?: boolean;
-}
+};
 
 /** A follower asks its leader for a read index (§6.4). */
-export interface ReadRequest {
+export type ReadRequest = {
   /** The message type. */
   type: "read-request";
   /** The sender's term. */
   term: Term;
   /** The sender's id for this batch of reads. */
   read: number;
-}
+};
 
 /** Answers a {@linkcode ReadRequest}. */
-export interface ReadReply {
+export type ReadReply = {
   /** The message type. */
   type: "read-reply";
   /** The leader's term. */
@@ -116,7 +116,7 @@ export interface ReadReply {
   ok: boolean;
   /** The state may be read once this index is applied; 0 if not ok. */
   index: Index;
-}
+};
 
 /** Any Raft message. */
 export type ConsensusMessage =

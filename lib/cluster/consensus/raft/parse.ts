@@ -54,7 +54,7 @@ export function parseSnapshotMeta(given: unknown): Parsed<SnapshotMeta> {
   }
   const reason = configFault(given["config"]);
   if (reason !== undefined) return refuse(reason);
-  return { ok: true, value: given as unknown as SnapshotMeta };
+  return { ok: true, value: given as SnapshotMeta };
 }
 
 type Shape = Record<string, "whole" | "flag" | "number">;
@@ -70,7 +70,7 @@ function fields(given: JsonObject, shape: Shape): Parsed<ConsensusMessage> {
       : typeof value === "number" && Number.isFinite(value);
     if (!isRight) return refuse(`${String(given["type"])}: ${name} is not a ${kind}`);
   }
-  return { ok: true, value: given as unknown as ConsensusMessage };
+  return { ok: true, value: given as ConsensusMessage };
 }
 
 function parseAppended(given: JsonObject): Parsed<ConsensusMessage> {
@@ -154,7 +154,7 @@ function entryFault(
 
 function configFault(given: unknown): string | undefined {
   if (!isJsonObject(given)) return "config is not an object";
-  const { voters, learners, memory, vacant } = given as unknown as Record<string, unknown>;
+  const { voters, learners, memory, vacant } = given;
   if (!Array.isArray(voters) || !Array.isArray(learners)) {
     return "config lists no voters and learners";
   }

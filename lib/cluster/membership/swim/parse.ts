@@ -42,7 +42,7 @@ export interface ParsedMessage {
 const STATES: ReadonlySet<unknown> = new Set<MemberState>(["alive", "suspect", "dead", "left"]);
 /** Shared by all records without tags or services: a thousand simulated nodes hold a million. */
 const NO_TAGS: Record<string, string> = Object.freeze({}) as Record<string, string>;
-const NO_SERVICES: string[] = Object.freeze([]) as unknown as string[];
+const NO_SERVICES: string[] = Object.freeze<string[]>([]) as string[];
 /** Keys that are lost, or pollute prototypes, when tags are copied. */
 const UNSAFE_KEYS: ReadonlySet<string> = new Set(["__proto__", "constructor", "prototype"]);
 
