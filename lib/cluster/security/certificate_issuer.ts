@@ -16,7 +16,7 @@ import type { AuthorityKeys } from "./authority_keys.ts";
 import { type CertificateSubject, issueCertificate } from "./certificates.ts";
 import type { Cryptography } from "./cryptography.ts";
 import type { MemberCertificate } from "./link_guard.ts";
-import { withEarlierRemovals } from "./policy_keeper.ts";
+import { withEarlierRemovals } from "./policy.ts";
 import {
   ADMISSIONS_PER_SECOND,
   ADMISSIONS_WAITING,

@@ -26,7 +26,7 @@
  * | seal keys, and sharing them among voters  | `authority_keys.ts`, `key_sharing.ts`       |
  * | seal keys for other parts                 | `voter_keys.ts`                             |
  * | what members and voters ask each other    | `admission_calls.ts`                        |
- * | distributing trusted CAs and removals     | `policy_keeper.ts`                          |
+ * | distributing trusted CAs and removals     | `policy.ts`, `policy_keeper.ts`             |
  * | CA rotation                               | `authority_rotation.ts`                     |
  * | certificate renewal, also after downtime  | `renewal.ts`, `returning_member.ts`         |
  * | the cryptography port                     | `cryptography.ts`                           |

@@ -35,13 +35,8 @@ import { ClientSessions, type KnownToken } from "./client_sessions.ts";
 import type { FoundedSecurity } from "./found_security.ts";
 import { KeySharing } from "./key_sharing.ts";
 import { LeaseReview } from "./lease_review.ts";
-import {
-  type Policy,
-  PolicyKeeper,
-  removeMember,
-  skewText,
-  withEarlierRemovals,
-} from "./policy_keeper.ts";
+import { type Policy, withEarlierRemovals } from "./policy.ts";
+import { PolicyKeeper, removeMember, skewText } from "./policy_keeper.ts";
 import { ProgramTokens } from "./program_tokens.ts";
 import { Renewal, securityMetrics } from "./renewal.ts";
 import { selfIssued } from "./returning_member.ts";

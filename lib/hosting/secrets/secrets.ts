@@ -6,6 +6,7 @@ import {
   Signal,
   sleep,
 } from "../../base/core/mod.ts";
+import { ASK_AGAIN_IF_ISOLATED } from "../../base/previous_release/mod.ts";
 import type { Leadership } from "../../cluster/consensus/mod.ts";
 import type { NodeContext, Part, SystemServices } from "../../base/part/mod.ts";
 import type { MemberCalls, ServedCall } from "../../base/rpc/mod.ts";
@@ -246,7 +247,7 @@ export class Secrets implements Part, AppSecrets, SealedData {
         if (row?.needsIsolation && !isolates) {
           const reason =
             `The secret ${name}, until an admin sets it, needs a member with --isolate`;
-          throw new ClusterError("FORBIDDEN", reason, { details: { needsIsolation: true } });
+          throw new ClusterError("FORBIDDEN", reason, { details: ASK_AGAIN_IF_ISOLATED });
         }
         if (row?.isDeleted) return [];
         const value = row && this.#keys.decrypt(key, row.sealed, bindingOf(row));

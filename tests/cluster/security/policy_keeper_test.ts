@@ -2,7 +2,8 @@ import { assertEquals } from "@std/assert";
 import { type JsonObject, REGAINED_TERMS, Signal } from "../../../lib/base/core/mod.ts";
 import type { Leadership } from "../../../lib/cluster/consensus/mod.ts";
 import type { AdmissionCalls } from "../../../lib/cluster/security/admission_calls.ts";
-import { type Policy, PolicyKeeper } from "../../../lib/cluster/security/policy_keeper.ts";
+import type { Policy } from "../../../lib/cluster/security/policy.ts";
+import { PolicyKeeper } from "../../../lib/cluster/security/policy_keeper.ts";
 import {
   type AuthorityRecord,
   CLOCK_SKEW_MS,

@@ -6,7 +6,7 @@ import { sectionOf, type SnapshotContents, type SnapshotSection } from "./snapsh
 /**
  * The cluster's epoch: a random name for an unbroken history. Counters repeat after a restore or a
  * forced cluster, so ids that leave the cluster include it. Both events clear the epoch, and the
- * master draws the next when it is first needed, so older versions can run until then.
+ * master draws the next when it is first needed.
  */
 export const EPOCH_TABLE: TableKind = {
   name: "epoch",
