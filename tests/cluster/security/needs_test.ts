@@ -31,6 +31,7 @@ const OPERATIONS: Readonly<Record<string, Json[]>> = {
   "muster.security": ["token-list", "ca-status"].map((op) => ({ op })),
   "muster.backup": [{ op: "begin" }, { op: "chunk", backup: 1, part: 0 }],
   "muster.errors": [{ service: "greet" }],
+  "muster.history": [{ range: "3h" }],
   "muster.node": ["status", "leave", "reload-config"].map((type) => ({ type })),
   "muster.policy": ["set", "del"].map((op) => ({ op, service: "greet" })),
   "muster.route": ["set", "del"].map((op) => ({ op, service: "greet" })),

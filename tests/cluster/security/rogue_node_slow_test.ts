@@ -216,15 +216,15 @@ Deno.test("a relay gives a node without a vote no further rights", async () => {
   await using secured = await betrayed();
   const { founder, rogue } = secured;
   const table = [
-    ["muster.relay", "muster.state", undefined],
-    ["muster.relay", "muster.authority", "FORBIDDEN"],
-    ["muster.relay", "muster.security", "FORBIDDEN"],
-    ["muster.relay", "muster.backup", "FORBIDDEN"],
-    ["muster.relay", "muster.relayed", "BAD_REQUEST"],
-    ["muster.relayed", "muster.state", "FORBIDDEN"],
+    ["muster.relay", "muster.state", "get", undefined],
+    ["muster.relay", "muster.authority", "seal", "FORBIDDEN"],
+    ["muster.relay", "muster.security", "token-list", "FORBIDDEN"],
+    ["muster.relay", "muster.backup", "begin", "FORBIDDEN"],
+    ["muster.relay", "muster.relayed", "get", "BAD_REQUEST"],
+    ["muster.relayed", "muster.state", "get", "FORBIDDEN"],
   ];
-  for (const [hop, service, code] of table) {
-    const body = { node: founder.id, service, body: { op: "get", key: "a" } };
+  for (const [hop, service, op, code] of table) {
+    const body = { node: founder.id, service, body: { op, key: "a" } };
     const call = { type: "call", id: 1, service: hop, body };
     const answer = await rogue.say(founder, rogue.certificate.id, call);
     assertEquals([answer?.type, answer?.["code"]], [code ? "error" : "reply", code], service);
