@@ -101,14 +101,13 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
   consensus: "wire transport rpc part consensus/raft membership/swim membership",
   rehearsal: "simulation membership/swim",
   "security/rules": "",
-  "security/operations": "security/rules",
   "services/routing": "",
   "state/store": "",
   bootstrap: `wire transport rpc part consensus/raft membership/swim membership consensus
     state/store`,
   state: "wire transport rpc part membership/swim membership consensus state/store",
-  security: `wire transport rpc part membership/swim membership consensus security/rules
-    security/operations state/store state`,
+  security: `wire transport rpc part membership/swim membership consensus security/rules state/store
+    state`,
   services: `streams wire transport rpc part membership/swim membership consensus services/routing
     state/store state`,
   admin: "wire transport rpc part membership/swim membership consensus state services",
@@ -164,9 +163,9 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
   node: `streams wire transport rpc part membership/swim membership consensus state/store bootstrap
     state security services admin tutorial pubsub middleware queues transactions secrets
     certificates workers apps backups metrics history alerts`,
-  cli: `streams wire rehearsal security/rules security/operations state/store state pubsub/fanout
-    pubsub queues transactions client etcd logs secrets certificates workers apps/config apps/files
-    apps backups postgres problems alerts tracing console_api node routes`,
+  cli: `streams wire rehearsal security/rules state/store state pubsub/fanout pubsub queues
+    transactions client etcd logs secrets certificates workers apps/config apps/files apps backups
+    postgres problems alerts tracing console_api node routes`,
   "main.ts": "web backups cli",
   "mod.ts": `wire security/rules state queues transactions client etcd tracing connect console_api
     node`,

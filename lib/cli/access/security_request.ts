@@ -12,7 +12,7 @@ import {
   type ADMIN_OPERATIONS,
   SECURITY,
   type SecurityRequest,
-} from "../../cluster/security/operations/mod.ts";
+} from "../../cluster/security/rules/operations/mod.ts";
 import { type ClusterAccess, type ClusterTarget, withConnection } from "./with_client.ts";
 
 /** The errors of an election, or of a member that stops or fails. */

@@ -1,7 +1,7 @@
 /** Typed requests that create, list and revoke a secured cluster's join and access tokens. */
 import { type Millis, readListing } from "../../base/core/mod.ts";
 import type { TokenKind } from "../../cluster/security/rules/mod.ts";
-import type { TokenView } from "../../cluster/security/operations/mod.ts";
+import type { TokenView } from "../../cluster/security/rules/operations/mod.ts";
 import { askSecurity } from "./security_request.ts";
 import type { ClusterTarget } from "./with_client.ts";
 

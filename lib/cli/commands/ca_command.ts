@@ -7,7 +7,7 @@ import { targetOf } from "../access/with_client.ts";
 import { hostTokenLines } from "../output/host_tokens.ts";
 import { secretLines } from "../output/secret_names.ts";
 import { formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
-import type { AuthorityView, HostTokens } from "../../cluster/security/operations/mod.ts";
+import type { AuthorityView, HostTokens } from "../../cluster/security/rules/operations/mod.ts";
 
 /** `muster ca`: the authority that signs the members' certificates, and its replacement. */
 export const caCommand: Command = {

@@ -18,7 +18,7 @@ import type { MemberView } from "../../base/wire/mod.ts";
 import { askState } from "../../messaging/client/mod.ts";
 import { clusterLocks, clusterPrograms } from "../../messaging/client/surveys/mod.ts";
 import { readMembersView } from "../output/members_table.ts";
-import { SECURITY } from "../../cluster/security/operations/mod.ts";
+import { SECURITY } from "../../cluster/security/rules/operations/mod.ts";
 
 /** The kinds that the shell completes. They are sent as an empty word with this summary. */
 const OF_THE_SHELL: readonly WordKind[] = ["files", "shell commands"];

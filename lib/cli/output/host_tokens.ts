@@ -1,4 +1,4 @@
-import type { HostTokens, TokenView } from "../../cluster/security/operations/mod.ts";
+import type { HostTokens, TokenView } from "../../cluster/security/rules/operations/mod.ts";
 import { sanitize } from "../terminal/mod.ts";
 
 /**

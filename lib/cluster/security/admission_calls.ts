@@ -15,7 +15,7 @@ import type { LeaderCalls } from "../state/mod.ts";
 import type { SealRecord } from "./authority_keys.ts";
 import { ADMISSION_REQUEST, type Admitted, RENEWAL_REQUEST } from "./certificate_issuer.ts";
 import type { KnownToken } from "./client_sessions.ts";
-import { ADMIN_OPERATIONS, type HostTokens } from "./operations/mod.ts";
+import { ADMIN_OPERATIONS, type HostTokens } from "./rules/operations/mod.ts";
 import type { MemberRemoval, Policy } from "./policy.ts";
 import { ADMIT_TIMEOUT_MS } from "./rules/mod.ts";
 

@@ -26,7 +26,7 @@ import {
 import type { SecuredIdentity } from "./secured_identity.ts";
 import type { SecurityCommand } from "./security_commands.ts";
 import type { SecurityTable } from "./security_table.ts";
-import type { AuthorityView } from "./operations/mod.ts";
+import type { AuthorityView } from "./rules/operations/mod.ts";
 
 /** The members that a CA rotation waits for. */
 export interface RotationMembers {

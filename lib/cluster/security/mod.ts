@@ -31,8 +31,7 @@
  * | certificate renewal, also after downtime  | `renewal.ts`, `returning_member.ts`         |
  * | the cryptography port                     | `cryptography.ts`                           |
  *
- * The pure logic is in `rules/`, what a client needs in `client/`, and what an admin may ask in
- * `operations/`.
+ * The pure logic is in `rules/`, and what a client needs is in `client/`.
  *
  * Deliberate differences from other systems:
  *

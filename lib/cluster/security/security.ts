@@ -48,7 +48,7 @@ import { SECURITY_TABLE, type SecurityTable } from "./security_table.ts";
 import { type SealedData, VoterKeys } from "./voter_keys.ts";
 import { TokenBook } from "./token_book.ts";
 import { TokenAdmin } from "./token_admin.ts";
-import { SECURITY, type SecurityRequest } from "./operations/mod.ts";
+import { SECURITY, type SecurityRequest } from "./rules/operations/mod.ts";
 
 /** What to do once the node is a member. */
 export interface SecurityStart {

@@ -25,7 +25,7 @@ import {
 } from "./rules/mod.ts";
 import type { SecurityCommand } from "./security_commands.ts";
 import type { SecurityTable } from "./security_table.ts";
-import type { HostTokens, SecurityRequest, TokenView } from "./operations/mod.ts";
+import type { HostTokens, SecurityRequest, TokenView } from "./rules/operations/mod.ts";
 
 /** Options for a new token. */
 export interface TokenWish {

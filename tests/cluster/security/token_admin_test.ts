@@ -8,7 +8,7 @@ import {
 } from "../../../lib/cluster/security/mod.ts";
 import { SecurityTable } from "../../../lib/cluster/security/security_table.ts";
 import { TokenAdmin } from "../../../lib/cluster/security/token_admin.ts";
-import { SECURITY } from "../../../lib/cluster/security/operations/mod.ts";
+import { SECURITY } from "../../../lib/cluster/security/rules/operations/mod.ts";
 import { AgreedSecurity, codeOf } from "./agreed_security.ts";
 
 const POSITIVE = `an integer from 1 to ${Number.MAX_SAFE_INTEGER}`;

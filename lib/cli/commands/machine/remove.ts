@@ -5,7 +5,7 @@ import { type MemberView, readMemberView } from "../../../base/wire/mod.ts";
 import { UsageError } from "../../exit_code.ts";
 import { hostTokenLines } from "../../output/host_tokens.ts";
 import { isDestination } from "../../ssh/mod.ts";
-import type { HostTokens } from "../../../cluster/security/operations/mod.ts";
+import type { HostTokens } from "../../../cluster/security/rules/operations/mod.ts";
 import { grantMissingTokens, revokeAdminToken, warnOfAdminToken } from "./admin_tokens.ts";
 import { failure, refuse } from "./checks.ts";
 import type { Cluster } from "./cluster.ts";

@@ -1,5 +1,5 @@
 /** What the stages of a project's deploy share. */
-import { ClusterError, type JsonObject } from "../../../base/core/mod.ts";
+import { ClusterError } from "../../../base/core/mod.ts";
 import { type Application, readApplication } from "../../../hosting/apps/config/mod.ts";
 import {
   SECRET_REQUEST_MS,

@@ -9,6 +9,7 @@
  * | the tokens that a removed host keeps    | `host_tokens.ts`       |
  * | roles and their rules                   | `permissions.ts`       |
  * | rate limiting certificate requests      | `queued_rate_limit.ts` |
+ * | what an admin may ask                   | `operations/`          |
  * | limits                                  | `limits.ts`            |
  *
  * @module

@@ -1,10 +1,10 @@
 /**
- * The operations on tokens, roles and the CA. This is a separate entry point so that a command
- * loads no server code.
+ * The operations on tokens, roles and the CA. This is a separate entry point so that an unsecured
+ * node does not load it.
  *
  * @module
  */
-import type { JsonObject, Listing, Millis } from "../../../base/core/mod.ts";
+import type { JsonObject, Listing, Millis } from "../../../../base/core/mod.ts";
 import {
   array,
   boolean,
@@ -19,8 +19,8 @@ import {
   string,
   tableService,
   unchecked,
-} from "../../../base/core/shapes/mod.ts";
-import { ROLES_PER_TOKEN, SECURITY_SERVICE, type TokenKind } from "../rules/mod.ts";
+} from "../../../../base/core/shapes/mod.ts";
+import { ROLES_PER_TOKEN, SECURITY_SERVICE, type TokenKind } from "../mod.ts";
 
 /** A token as the cluster lists it, without its secret. */
 export type TokenView = {
