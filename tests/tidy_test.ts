@@ -134,9 +134,10 @@ Deno.test("no file imports itself, by however many steps", () => {
 Deno.test("a node starts without what it may never use: no database, no checksums", () => {
   const node = ["lib/cli/mod.ts", "lib/cli/commands/node_command.ts"];
   const standard = (names: string[]) => names.map((name) => `npm:deno-std@1.4.0/${name}.js`);
-  const used = standard(["cli/parse_args", "fmt/colors", "uuid/v7"]);
-  assertEquals(loadedWith(node, PROGRAM), used);
-  assertEquals(loadedWith(["lib/mod.ts"], PROGRAM), standard(["uuid/v7"]));
+  const ofLibrary = [...standard(["data_structures/binary_heap", "uuid/v7"]), "npm:leven@4.1.0"];
+  const ofCommands = [...standard(["cli/parse_args", "fmt/colors"]), "npm:fast-string-width@3.0.2"];
+  assertEquals(loadedWith(node, PROGRAM), [...ofLibrary, ...ofCommands].toSorted());
+  assertEquals(loadedWith(["lib/mod.ts"], PROGRAM), ofLibrary);
   const planted = [
     plant("lib/a.ts", 'import "node:zlib";\nimport { type B } from "./b.ts";\n'),
     plant("lib/b.ts", 'import type { C } from "node:sqlite";\nawait import("./c.ts");\n'),
@@ -268,6 +269,7 @@ Deno.test("an import against the direction is found", async (t) => {
     ["lib/base/rpc/pending_calls.ts", "node:crypto"],
     ["lib/base/wire/a.ts", "npm:hono"],
     ["lib/cluster/membership/swim/a.ts", "@std/uuid/v7"],
+    ["lib/base/core/a.ts", "../std/uuid/v7.ts"],
     ["lib/elsewhere/a.ts", "../base/core/mod.ts"],
   ];
   for (const [from, specifier] of broken) {
@@ -280,6 +282,7 @@ Deno.test("an import against the direction is found", async (t) => {
 Deno.test("an import along the direction is let through", async (t) => {
   const sound: [from: string, specifier: string][] = [
     ["lib/base/core/a.ts", "./b.ts"],
+    ["lib/base/core/a.ts", "../std/data_structures/binary_heap.ts"],
     ["lib/base/wire/a.ts", "../core/mod.ts"],
     ["lib/cluster/membership/a.ts", "./swim/mod.ts"],
     ["lib/cluster/membership/swim/a.ts", "../../../base/core/mod.ts"],

@@ -1,7 +1,17 @@
 import { assertEquals } from "@std/assert";
 
 /** The packages of npm that `main.ts` may ever load; `@peculiar` is what `asn1js` rests on. */
-const NEEDED = ["@peculiar", "asn1js", "deno-std", "hono", "preact", "uplot"];
+const NEEDED = [
+  "@peculiar",
+  "asn1js",
+  "deno-std",
+  "fast-string-truncated-width",
+  "fast-string-width",
+  "hono",
+  "leven",
+  "preact",
+  "uplot",
+];
 
 /** What Deno prints of a command. */
 async function deno(args: string[], env: Record<string, string> = {}): Promise<string> {

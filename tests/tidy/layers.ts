@@ -53,6 +53,15 @@ export const IMPURE_FILES: readonly string[] = [
   "lib/monitoring/problems/survey.ts",
 ];
 
+/**
+ * The library modules that pure code may import. Each only computes: it uses no I/O, time or
+ * randomness, not even while it loads. A module of `std` is named by its path.
+ */
+const PURE_LIBRARIES: ReadonlySet<string> = new Set([
+  "lib/base/std/data_structures/binary_heap.ts",
+  "npm:leven@4.1.0",
+]);
+
 /** The only files that choose real sockets, disks and clocks: they alone import `io`. */
 export const COMPOSITION_ROOTS: ReadonlySet<string> = new Set([
   "main.ts",
@@ -210,7 +219,8 @@ export function importFaults(path: string, specifier: string): string[] {
   // `Buffer` does no I/O, and only it decodes Latin-1 quickly.
   if (capability === "web" && specifier === "node:buffer") return [];
   if (!specifier.startsWith(".") || imported === "std") {
-    return isPure(path) ? [`${capability} is pure, and ${specifier} is not of the program`] : [];
+    if (!isPure(path) || PURE_LIBRARIES.has(imported === "std" ? target : specifier)) return [];
+    return [`${capability} is pure, and ${specifier} is not in PURE_LIBRARIES`];
   }
   if (heightOf(target) > heightOf(path)) {
     return [`${imported} is above the layer ${LAYERS[heightOf(path)]}`];

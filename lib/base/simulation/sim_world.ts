@@ -1,4 +1,5 @@
-import { Heap, type Millis, type Random } from "../core/mod.ts";
+import type { Millis, Random } from "../core/mod.ts";
+import { BinaryHeap } from "../std/data_structures/binary_heap.ts";
 import { CALM, type Conditions, transit } from "./conditions.ts";
 import type { Scheduler, SimEvent } from "./scheduler.ts";
 
@@ -90,17 +91,19 @@ interface Item<Event> {
 
 /** Events by time, and in insertion order for equal times. */
 export class EventQueue<Event> {
-  readonly #heap = new Heap<Item<Event>>(isBefore);
+  readonly #heap = new BinaryHeap((a: Item<Event>, b: Item<Event>) =>
+    a.at - b.at || a.order - b.order
+  );
   #order = 0;
 
   /** Events that are still to come. */
   get size(): number {
-    return this.#heap.size;
+    return this.#heap.length;
   }
 
   /** When the next event is due; `Infinity` for none. */
   get nextAt(): Millis {
-    return this.#heap.top?.at ?? Infinity;
+    return this.#heap.peek()?.at ?? Infinity;
   }
 
   /** Adds an event. */
@@ -112,10 +115,6 @@ export class EventQueue<Event> {
   take(): { at: Millis; event: Event } | undefined {
     return this.#heap.pop();
   }
-}
-
-function isBefore(a: Item<unknown>, b: Item<unknown>): boolean {
-  return a.at < b.at || (a.at === b.at && a.order < b.order);
 }
 
 /**

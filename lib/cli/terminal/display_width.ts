@@ -1,23 +1,12 @@
-import { stripAnsiCode } from "../../base/std/fmt/colors.ts";
+// `string-width` would add 30 ms of CPU to every start, and this package adds 1 ms.
+import stringWidth from "npm:fast-string-width@3.0.2";
 
 // deno-lint-ignore no-control-regex
 const COLOUR = /(\x1b\[[\d;]*m)/;
-const PLAIN = /^[\x20-\x7e]*$/;
 
 /** A string's width in terminal columns: none for colour codes, two for a wide character. */
 export function displayWidth(text: string): number {
-  const bare = stripAnsiCode(text);
-  if (PLAIN.test(bare)) return bare.length;
-  let width = 0;
-  for (const { segment } of new Intl.Segmenter().segment(bare)) width += isWide(segment) ? 2 : 1;
-  return width;
-}
-
-function isWide(character: string): boolean {
-  // Half-width katakana are excluded explicitly. The pattern is not a module constant, because
-  // compiling its script classes would add milliseconds to startup.
-  return /(?![\uff61-\uffdc])[\p{Script=Han}\p{Script=Hiragana}\p{Script=Katakana}\p{Script=Hangul}\u3000-\u303e\uff01-\uff60\uffe0-\uffe6\p{Emoji_Presentation}]|\ufe0f/u
-    .test(character);
+  return stringWidth(text, { tabWidth: 1 });
 }
 
 const ELLIPSIS = "…";

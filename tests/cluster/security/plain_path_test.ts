@@ -20,7 +20,7 @@ const OPTIONAL_DIRECTORIES = Object.entries({
 const SECURITY = "lib/cluster/security/";
 
 function isOptional(url: string): boolean {
-  return /^node:|^npm:(?!\/?deno-std)/.test(url) ||
+  return /^node:|^npm:(?!\/?(?:deno-std|fast-string-width|leven)@)/.test(url) ||
     url.replace(/[^/]+$/, "").endsWith(SECURITY) ||
     OPTIONAL_DIRECTORIES.some((directory) => url.includes(directory));
 }

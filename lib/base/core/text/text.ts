@@ -1,3 +1,5 @@
+import leven from "npm:leven@4.1.0";
+
 const PLAIN = /^[\x20-\x7e]*$/;
 const ASCII = /^\p{ASCII}*$/u;
 /** Bytes encoded at once to measure a long string, which is several times faster than a scan. */
@@ -73,34 +75,17 @@ export function nearestOf(typed: string, known: readonly string[]): string | und
   if (held !== undefined && wanted.length >= PART_LETTERS) return held;
   const most = Math.floor(wanted.length / 3);
   const ranked = known
-    .map((word) => ({ word, slips: slipsBetween(wanted, word.toLowerCase()) }))
-    .filter(({ slips }) => slips <= most)
-    .sort((a, b) => a.slips - b.slips);
+    .map((word) => ({ word, edits: editsBetween(wanted, word.toLowerCase()) }))
+    .filter(({ edits }) => edits <= most)
+    .sort((a, b) => a.edits - b.edits);
   return ranked[0]?.word;
 }
 
-/** The restricted Damerau-Levenshtein distance (optimal string alignment). */
-function slipsBetween(a: string, b: string): number {
-  let beforeLast: number[] = [];
-  let last = Array.from({ length: b.length + 1 }, (_, at) => at);
-  for (let i = 1; i <= a.length; i++) {
-    const row = [i];
-    for (let j = 1; j <= b.length; j++) {
-      const isSame = a[i - 1] === b[j - 1];
-      let slips = Math.min(
-        (row[j - 1] as number) + 1,
-        (last[j] as number) + 1,
-        (last[j - 1] as number) + (isSame ? 0 : 1),
-      );
-      if (i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1]) {
-        slips = Math.min(slips, (beforeLast[j - 2] as number) + 1);
-      }
-      row.push(slips);
-    }
-    beforeLast = last;
-    last = row;
-  }
-  return last[b.length] as number;
+/** The edit distance. Swapped letters take two edits, which count as one if nothing else differs. */
+function editsBetween(a: string, b: string): number {
+  const edits: number = leven(a, b);
+  const isReordered = a.length === b.length && [...a].sort().join() === [...b].sort().join();
+  return isReordered ? Math.ceil(edits / 2) : edits;
 }
 
 /** Cuts a string into pieces of at most `length` UTF-16 units, never within a surrogate pair. */

@@ -1,4 +1,5 @@
-import { Heap, type Millis } from "../../../base/core/mod.ts";
+import type { Millis } from "../../../base/core/mod.ts";
+import { BinaryHeap } from "../../../base/std/data_structures/binary_heap.ts";
 
 /** A timer of the machine. It runs once, unless `isCancelled` is set before. */
 export interface MachineTimer {
@@ -12,7 +13,7 @@ export interface MachineTimer {
 
 /** The machine's timers, in a min-heap. Cancelled ones are dropped when they reach the top. */
 export class Timers {
-  readonly #heap = new Heap<MachineTimer>((a, b) => a.at < b.at);
+  readonly #heap = new BinaryHeap((a: MachineTimer, b: MachineTimer) => a.at - b.at);
 
   set(at: Millis, run: () => void): MachineTimer {
     const timer: MachineTimer = { at, isCancelled: false, run };
@@ -22,8 +23,8 @@ export class Timers {
 
   /** When the next timer is due. */
   next(): Millis | undefined {
-    while (this.#heap.top?.isCancelled) this.#heap.pop();
-    return this.#heap.top?.at;
+    while (this.#heap.peek()?.isCancelled) this.#heap.pop();
+    return this.#heap.peek()?.at;
   }
 
   /** Runs the due timers in order. Timers that they set wait for the next call. */
@@ -37,7 +38,7 @@ export class Timers {
 
   /** Postpones all timers equally, which preserves the heap order. */
   shift(lateness: Millis): void {
-    for (const timer of this.#heap.values()) timer.at += lateness;
+    for (const timer of this.#heap.toArray()) timer.at += lateness;
   }
 
   clear(): void {

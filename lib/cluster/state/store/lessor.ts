@@ -1,4 +1,5 @@
-import { Heap, LEASE_STEP_MS, type Machine, type Millis } from "../../../base/core/mod.ts";
+import { LEASE_STEP_MS, type Machine, type Millis } from "../../../base/core/mod.ts";
+import { BinaryHeap } from "../../../base/std/data_structures/binary_heap.ts";
 import { EXPIRE_BATCH, EXPIRE_RETRY_MS, EXPIRE_WINDOW_MS, LEASE_KEYS } from "./limits.ts";
 import type { Expire, Expired } from "./command.ts";
 import type { ExpiryChange } from "./command_result.ts";
@@ -59,7 +60,7 @@ export class Lessor implements Machine<LessorInput, ProposeExpire> {
   #time: Millis = 0;
   readonly #timed = new Map<number, Timed>();
   /** One entry for each of `#timed`, plus stale ones. */
-  readonly #heap = new Heap<HeapEntry>((a, b) => a.at < b.at);
+  readonly #heap = new BinaryHeap((a: HeapEntry, b: HeapEntry) => a.at - b.at);
   readonly #keyCount: (lease: number) => number;
   /** How many keys the expiries of the current window delete, and when it ends. */
   #window = { keys: 0, end: 0 };
@@ -105,7 +106,7 @@ export class Lessor implements Machine<LessorInput, ProposeExpire> {
   }
 
   nextDeadline(): Millis | undefined {
-    const first = this.#heap.top;
+    const first = this.#heap.peek();
     if (first === undefined) return undefined;
     return this.#lookedAt + Math.min(first.at - this.#time, LEASE_STEP_MS / 2);
   }
@@ -140,7 +141,7 @@ export class Lessor implements Machine<LessorInput, ProposeExpire> {
   #due(): ProposeExpire[] {
     const now = this.#time;
     const due: Timed[] = [];
-    for (let top = this.#heap.top; top !== undefined && top.at <= now; top = this.#heap.top) {
+    for (let top = this.#heap.peek(); top !== undefined && top.at <= now; top = this.#heap.peek()) {
       this.#heap.pop();
       const { timed } = top;
       if (this.#timed.get(keyOf(timed)) !== timed) continue;
@@ -170,7 +171,7 @@ export class Lessor implements Machine<LessorInput, ProposeExpire> {
 
   #prune(): void {
     const isEmpty = this.#timed.size === 0;
-    if (!isEmpty && this.#heap.size <= 2 * this.#timed.size + HEAP_SLACK) return;
+    if (!isEmpty && this.#heap.length <= 2 * this.#timed.size + HEAP_SLACK) return;
     this.#heap.clear();
     for (const timed of this.#timed.values()) this.#heap.push({ at: timed.deadline, timed });
   }

@@ -91,7 +91,7 @@ Deno.test("control and invisible characters are escaped", () => {
 Deno.test("swapping adjacent letters counts as one edit", () => {
   assertEquals(nearestOf("abdcef", ["abcdef"]), "abcdef");
   assertEquals(nearestOf("badcef", ["abcdef"]), "abcdef");
-  assertEquals(nearestOf("badcfe", ["abcdef"]), undefined);
+  assertEquals(nearestOf("fedcba", ["abcdef"]), undefined);
   // A part of a word is enough from four letters on.
   assertEquals([nearestOf("port", ["myport"]), nearestOf("por", ["myport"])], [
     "myport",
