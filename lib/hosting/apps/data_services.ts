@@ -12,10 +12,12 @@ import {
   object,
   oneOf,
   reply,
+  type ReplyIn,
   type RequestOf,
   type Shape,
   singleService,
   string,
+  type TableService,
   tableService,
   unchecked,
 } from "../../base/core/shapes/mod.ts";
@@ -130,6 +132,11 @@ export const VOLUMES_SERVICE = tableService("muster.apps-volumes", { from: "vote
 
 /** A request to {@linkcode VOLUMES_SERVICE}; with `Op`, one for that operation. */
 export type VolumeRequest<Op = string> = RequestOf<typeof VOLUMES_SERVICE> & { readonly op: Op };
+
+/** The reply to that request. */
+export type VolumeReply<Op extends VolumeRequest["op"]> = ReplyIn<
+  (typeof VOLUMES_SERVICE extends TableService<infer Table> ? Table : never)[Op]
+>;
 
 /** The volumes' ids and epochs, which change with a restore or a move: see `generationOf`. */
 const generation = matching("a generation", /^[ -~]{1,4096}$/);

@@ -4,7 +4,7 @@ import type { MemberCalls } from "../../../base/rpc/mod.ts";
 import type { CopyHost } from "../copies/mod.ts";
 import { type Application, programsOf } from "../config/mod.ts";
 import { type AppRecord, isAdmitted, type NamedMember } from "../records.ts";
-import { type VolumeRequest, VOLUMES_SERVICE } from "../data_services.ts";
+import { type VolumeReply, type VolumeRequest, VOLUMES_SERVICE } from "../data_services.ts";
 import { isEligible } from "../placement/mod.ts";
 import { VOLUME_CALL_MS } from "../limits.ts";
 import type { Copy, PreviousCopy, VolumePlace } from "../volume_inventory.ts";
@@ -28,7 +28,7 @@ export function askMember<Op extends VolumeRequest["op"]>(
   member: NodeId,
   request: VolumeRequest<Op>,
   timeoutMs: Millis = VOLUME_CALL_MS,
-): ReturnType<typeof VOLUMES_SERVICE.call<Op>> {
+): Promise<VolumeReply<Op>> {
   // Parsing drops the fields that are `undefined`, which this member itself would refuse.
   const send: Send = (service, body) =>
     calls.call(member, { service, body: JSON.parse(JSON.stringify(body)), timeoutMs });
