@@ -48,7 +48,7 @@ export const BACKUP = tableService(BACKUP_SERVICE, { from: "anyone" }, {
 
 type BackupPart = { readonly chunk: Json } | { readonly last: true };
 type BackupRequest = RequestOf<typeof BACKUP>;
-type BackupReply = Awaited<ReturnType<typeof BACKUP.call>>;
+type BackupReply = Awaited<ReturnType<typeof BACKUP["call"]>>;
 
 interface OpenBackup {
   readonly chunks: Iterator<unknown>;
