@@ -1,5 +1,5 @@
 // Upgrade test for point-in-time recovery. Release 82234e66 stores a base backup and the WAL after
-// it, and this version must replay both, with that release's database scripts and with its own.
+// it, and this version must replay both, once the database runs this version's scripts.
 import { assert, assertEquals } from "@std/assert";
 import type { ArchiveView } from "../../lib/hosting/backups/protocol/mod.ts";
 import { succeeds } from "../hosting/apps/images/needs.ts";
@@ -65,12 +65,14 @@ Deno.test("a WAL archive that release 82234e66 stored is restored to a time", {
     await site.upgradeStopped();
     await site.ok("health --wait --copies --timeout 60s");
 
-    await t.step("before the database's scripts are updated", async () => {
-      assertEquals(await wordsAt(afterOne, "first"), "one");
+    await t.step("a restore with the old scripts is refused", async () => {
+      const restore = `postgres restore db shop --at ${afterOne.toISOString()} --as early`;
+      await site.fails(restore, /muster postgres update db/);
     });
 
-    await t.step("after they are updated", async () => {
+    await t.step("after they are updated, each time has its rows", async () => {
       await site.ok("postgres update db");
+      assertEquals(await wordsAt(afterOne, "first"), "one");
       assertEquals(await wordsAt(afterTwo, "second"), "one two");
     });
   }));
