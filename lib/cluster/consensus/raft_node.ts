@@ -288,15 +288,16 @@ export class RaftNode {
    * Replicates a command, and resolves to its result once it is committed and applied here.
    *
    * @param table the command's table, if it is newer than protocol 1.
+   * @param isKnown whether every version that can be a member has `table`.
    * @throws {ClusterError} `NOT_MASTER`, `NO_QUORUM`, `OVERLOADED` or `NOT_READY` (with the nodes
    * that lack the table) if it was not committed; `TOO_LARGE` or `BAD_REQUEST` if it never can be;
    * an error with `outcome: "unknown"` if it may have been.
    */
-  async propose(data: Sendable, table?: string): Promise<unknown> {
+  async propose(data: Sendable, table?: string, isKnown = false): Promise<unknown> {
     this.#checkRunning();
     checkCommandFits(data);
     const request = this.#answers.next();
-    const isTableUsed = table !== undefined && this.#machine?.hasUsed(table) === true;
+    const isTableUsed = isKnown || (table !== undefined && this.#machine?.hasUsed(table) === true);
     this.#turn.push(
       table === undefined ? { request, data } : { request, data, table, isTableUsed },
     );

@@ -48,14 +48,10 @@ export class MasterLog {
     return this.#replica.hasUsed(table);
   }
 
-  /**
-   * Passes a `featureGate`. Versions without it cannot run this cluster afterwards.
-   *
-   * @throws {ClusterError} `NOT_READY`, naming the replicas that are too old.
-   */
+  /** Passes a `featureGate`. All members know it, so a replica that is down is no obstacle. */
   async enable(gate: TableKind): Promise<void> {
     if (!this.#replica.hasUsed(gate.name)) {
-      await this.#propose(gate, { type: `${gate.name}-enable` });
+      await this.#consensus.raft.propose({ type: `${gate.name}-enable` }, gate.name, true);
     }
   }
 

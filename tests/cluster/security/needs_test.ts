@@ -39,6 +39,7 @@ const OPERATIONS: Readonly<Record<string, Json[]>> = {
   "muster.query": [{ service: "greet" }],
   "muster.publish": [{ events: [{ topic: "a", body: 1 }] }],
   "muster.subscribe": [{ pattern: "a" }],
+  "muster.events-done": [{ receipt: "a" }],
   "muster.queue": [
     { op: "list" },
     { op: "put", queue: "a", jobs: [{ body: 1 }] },

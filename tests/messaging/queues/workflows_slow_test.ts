@@ -71,6 +71,14 @@ Deno.test("a transaction's job with a group passes the gate", async () => {
   }
 });
 
+Deno.test("the first workflow runs while a replica that the master has never heard from is down", async () => {
+  const { cluster, wait, work, run } = await withQueue({}, 3);
+  await cluster.world.run(3_000);
+  cluster.member(1).process.kill();
+  work((job) => job.sleep("nap", 10).then(() => "rested"));
+  assertEquals(await wait(run()), "rested");
+});
+
 Deno.test("a job parks only when its running steps have finished", async () => {
   const { wait, pass, work, run } = await withQueue();
   const ran: string[] = [];
