@@ -63,6 +63,8 @@ const OPERATIONS: Readonly<Record<string, Json[]>> = {
   ],
   "muster.images": ["pull", "resolve", "architecture"]
     .map((op) => ({ op, member: "n", plan: { application: {} } })),
+  "muster.files": ["upload", "list", "read"]
+    .map((op) => ({ op, app: "a", files: { id: "0".repeat(64), count: 0, bytes: 0 } })),
   "muster.database-software": [{}],
   "muster.database-usage": [{ app: "a" }, { app: "a", text: true }],
   "muster.disk": [
