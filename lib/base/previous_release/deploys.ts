@@ -3,6 +3,12 @@
 /** Without this in the reply to its report, a member omits `needsRestart` and `noteCode`. */
 export const ACCEPTS_NEEDS_RESTART = { acceptsNeedsRestart: true } as const;
 
+/**
+ * Without this in a project's `plan` request, the master refuses to turn off an image's users and
+ * health checks. The `plan` operation accepts the field only for such a command.
+ */
+export const KNOWS_CHOICES = { knowsChoices: true } as const;
+
 /** For each of these top-level fields, the field that 0.8.0 adds to every program. */
 const VERSION_MARKS: Readonly<Record<string, string>> = {
   env: "needsTopLevelEnv",

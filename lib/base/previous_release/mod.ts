@@ -7,5 +7,5 @@
  */
 export { BACKUP_JOBS_REVISION, hasUnverifiedTags } from "./backup_jobs.ts";
 export { ANNOUNCED_CAPABILITIES, ANNOUNCED_TAG, unstatedVersion } from "./capabilities.ts";
-export { ACCEPTS_NEEDS_RESTART, withVersionMarks } from "./deploys.ts";
+export { ACCEPTS_NEEDS_RESTART, KNOWS_CHOICES, withVersionMarks } from "./deploys.ts";
 export { ASK_AGAIN_IF_ISOLATED } from "./secret_values.ts";

@@ -1,5 +1,6 @@
 /** What the stages of a project's deploy share. */
 import { ClusterError } from "../../../base/core/mod.ts";
+import { KNOWS_CHOICES } from "../../../base/previous_release/mod.ts";
 import { type Application, readApplication } from "../../../hosting/apps/config/mod.ts";
 import {
   SECRET_REQUEST_MS,
@@ -48,8 +49,8 @@ export function requestFor(
  */
 export function assumptionsOf(
   { secrets }: ConvertedApplication,
-): { assumedSecrets: string[]; knowsChoices: true } {
-  return { assumedSecrets: Object.keys(secrets), knowsChoices: true };
+): { assumedSecrets: string[] } {
+  return { assumedSecrets: Object.keys(secrets), ...KNOWS_CHOICES };
 }
 
 /** Validates an application's file, with another image if one is given. */

@@ -103,6 +103,7 @@ export const APP_OPERATIONS = {
       image,
       programImages,
       assumedSecrets: array(line(256), PURGED_NAMES),
+      // Ignored: see `KNOWS_CHOICES`.
       knowsChoices: boolean,
     }),
     reply: reply<DeployPlan>("the plan"),
