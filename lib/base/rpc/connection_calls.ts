@@ -12,6 +12,7 @@ import {
   onAbort,
   OUTCOME_UNKNOWN,
   turnOf,
+  unsupported,
 } from "../core/mod.ts";
 import { CALLS_PER_LINK } from "./limits.ts";
 import {
@@ -167,7 +168,7 @@ export class ConnectionCalls implements MessageHandler {
   /** The reason why a call cannot be sent over this connection, if any. */
   #objectionTo(
     { connection, sent }: OutgoingCalls,
-    { service, body, signal, parent, requires, pipe, tx, meta }: OutgoingRequest,
+    { service, body, signal, parent, pipe, tx, meta }: OutgoingRequest,
   ): ClusterError | undefined {
     if (connection.isOver || connection.isClosing) {
       return new ClusterError(
@@ -175,16 +176,15 @@ export class ConnectionCalls implements MessageHandler {
         `The connection for "${service}" has just been closed`,
       );
     }
-    if (requires !== undefined && !connection.supports(requires)) {
-      return connection.refusalOf(requires);
-    }
     if (pipe !== undefined && !connection.supports("streams")) {
-      return connection.refusalOf("streams");
+      return unsupported("streams", "The client");
     }
     if (needsMeta({ meta }) && !connection.supports("meta")) return metaIgnored(service);
-    if (tx && !connection.supports("transactions")) return connection.refusalOf("transactions");
+    if (tx && !connection.supports("transactions")) {
+      return unsupported("transactions", "The client");
+    }
     if (tx && pipe !== undefined && !connection.supports("transactions-0.5")) {
-      return connection.refusalOf("transactions-0.5");
+      return unsupported("transactions-0.5", "The client");
     }
     if (sent.size >= CALLS_PER_LINK * allowanceOf(service, body, pipe !== undefined)) {
       return new ClusterError(

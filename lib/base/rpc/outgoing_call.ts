@@ -1,6 +1,5 @@
 import {
   CALL_TIMEOUT_MS,
-  type Capability,
   ClusterError,
   type Json,
   type JsonObject,
@@ -88,8 +87,6 @@ export interface OutgoingRequest {
   traceparent?: string | undefined;
   /** The W3C `tracestate` that accompanies `traceparent`. */
   tracestate?: string | undefined;
-  /** A protocol extension without which the next hop would misread the call. */
-  requires?: Capability | undefined;
   /** The call that this one serves. It cancels this one as `signal` does, but costs less. */
   parent?: ParentCall | undefined;
   /** Makes the call a stream. */

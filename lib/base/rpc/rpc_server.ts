@@ -16,6 +16,7 @@ import {
   SERVICE_NAME_CHARACTERS,
   TRACE_CHARACTERS,
   turnOf,
+  unsupported,
 } from "../core/mod.ts";
 import {
   ABANDONED_PER_TURN,
@@ -395,8 +396,8 @@ export class RpcServer implements MessageHandler {
 
 function replyMessage(connection: Connection, id: number, body: Json | void): Message {
   if (!(body instanceof Forward)) return { type: "reply", id, body: body ?? null };
-  if (!connection.supports("forward")) throw connection.refusalOf("forward");
-  if (needsMeta(body) && !connection.supports("meta")) throw connection.refusalOf("meta");
+  if (!connection.supports("forward")) throw unsupported("forward", "The client");
+  if (needsMeta(body) && !connection.supports("meta")) throw unsupported("meta", "The client");
   checkBody("The body for", body.service, body.body);
   return body.toMessage(id);
 }

@@ -1,6 +1,5 @@
 import {
   type Capability,
-  type ClusterError,
   invariant,
   type Link,
   type LinkFailure,
@@ -9,7 +8,6 @@ import {
   type Millis,
   type NodeId,
   type Rights,
-  unsupported,
 } from "../core/mod.ts";
 import type { Channel } from "./handshake.ts";
 
@@ -35,7 +33,7 @@ export interface Peer {
   isDialled?: boolean;
   /** The permissions of a client that presented a token. */
   rights?: Rights;
-  /** The protocol extensions that it named in the handshake. Default: none. */
+  /** The optional features that a client named in its hello. Default: none. */
   capabilities?: readonly Capability[];
 }
 
@@ -83,8 +81,6 @@ export class Connection implements LinkHandler {
   isOver = false;
   /** Whether the peer understands `bye`. The tutorial's programs do not. */
   knowsBye = true;
-  /** In a client, the name of the member that it talks to. */
-  memberName: string | undefined;
   /** Called, once each, when the connection has closed. */
   readonly onClosed: Array<() => void> = [];
 
@@ -126,17 +122,9 @@ export class Connection implements LinkHandler {
     return node;
   }
 
-  /** Whether the other end named that protocol extension in the handshake. */
+  /** Whether the other end has an optional feature. Every node does. */
   supports(capability: Capability): boolean {
-    return this.peer.capabilities?.includes(capability) === true;
-  }
-
-  /** `NOT_SUPPORTED`, naming the other end, if it lacks that protocol extension. */
-  refusalOf(capability: Capability): ClusterError | undefined {
-    if (this.supports(capability)) return undefined;
-    const { name, node } = this.peer;
-    const who = node === undefined ? "The client" : `Member ${name ?? this.memberName ?? node}`;
-    return unsupported(capability, who);
+    return this.peer.node !== undefined || this.peer.capabilities?.includes(capability) === true;
   }
 
   message(message: Message, characters = 0): void {

@@ -60,7 +60,7 @@ export interface Hello {
   channel: Channel;
   /** Whether the sender reads arrays of messages. */
   batch: boolean;
-  /** The protocol extensions that it supports. */
+  /** The optional features that a client supports. */
   capabilities: readonly Capability[];
   /**
    * Whether the sender is looking for a member that left gracefully. A new node at that address
@@ -89,8 +89,6 @@ export interface Welcome {
   life: string | undefined;
   /** Whether that node reads arrays of messages. */
   batch: boolean;
-  /** The protocol extensions that it supports. */
-  capabilities: readonly Capability[];
   /** Its state backend; absent if embedded. */
   engine?: EngineIdentity | undefined;
   /** The database of its queues; absent with the embedded engine. */
@@ -212,7 +210,6 @@ export function parseWelcome(message: Message): Welcome {
     node: identity,
     life: isId(life) ? life : undefined,
     batch: message["batch"] === true,
-    capabilities: parseCapabilities(message["capabilities"]),
     ...(engine === undefined ? {} : { engine }),
     ...queueStoreIn(message),
   };

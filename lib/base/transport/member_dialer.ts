@@ -1,5 +1,4 @@
 import {
-  type Capability,
   type ClusterError,
   type ClusterId,
   DIAL_MS,
@@ -29,7 +28,7 @@ import {
 /** The outcome of dialling a member. Exactly one of `opened` and `failed` is called. */
 export interface MemberDialHandler {
   /** The member welcomed us. Attach a handler at once: messages may follow in the same turn. */
-  opened(link: Link, name: string, capabilities: readonly Capability[]): void;
+  opened(link: Link, name: string): void;
   /** The member was not reached at that address. `isJoining`: it is there, but still joining. */
   failed(found: UnreachableAddress, isJoining?: boolean): void;
   /** See `OpenHandler.late`. `opened` or `failed` still follows. */
@@ -85,7 +84,7 @@ export class MemberDialer {
         const replaced = replacedBy(welcome, node, this.#local.cluster);
         if (replaced === undefined) {
           this.#local.learnAddress(link);
-          return handler.opened(link, welcome.node.name, welcome.capabilities);
+          return handler.opened(link, welcome.node.name);
         }
         link.close("not the member that was dialled");
         const found = { address, ...replaced };

@@ -319,10 +319,10 @@ export class PeerPool {
     const member = { role: "member", channel, cluster, node: self, engine, queues } as const;
     const hello = helloMessage({ ...member, leftInOrder, dialled: address });
     links.dialling[channel] = this.#dialer.dial(node, address, hello, {
-      opened: (link, name, capabilities) => {
+      opened: (link, name) => {
         links.endDialling(channel);
         const member = { role: "member", node, name, channel, isDialled: true } as const;
-        this.#opened(node, links, this.#connections.establish(link, { ...member, capabilities }));
+        this.#opened(node, links, this.#connections.establish(link, member));
       },
       failed: (found, isJoining) => {
         links.endDialling(channel);

@@ -399,8 +399,7 @@ export class Bootstrap {
     const { leadership, members } = parseJoined(joined, link);
     this.#below.local.learnAddress(link);
     const { id, name, address } = welcome.node;
-    const { capabilities } = welcome;
-    const peer = { role: "member", node: id, name, channel: "control", capabilities } as const;
+    const peer = { role: "member", node: id, name, channel: "control" } as const;
     this.#below.peers.accept(this.#below.connections.establish(link, peer), address);
     membership.step({ type: "join", members, through: id });
     consensus.leaderTold(id, leadershipMessage(leadership));

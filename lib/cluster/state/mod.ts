@@ -38,7 +38,7 @@
  * | the interface of both backends             | `shared_state.ts`                    |
  * | the embedded backend                       | `embedded_state.ts`                  |
  * | tracing                                    | `traced_engine.ts`                   |
- * | the epoch and version gates, on the master | `master_log.ts`                      |
+ * | the epoch and disk space, on the master    | `master_log.ts`                      |
  * | limits                                     | `limits.ts`                          |
  *
  * To add a command or a table, see `store/`.

@@ -93,11 +93,10 @@ export class Client implements AsyncDisposable {
     this.#calls = new ConnectionCalls(clock);
     const node = welcome.node.id as NodeId;
     const peer = { role: "client", node, channel: "data", isDialled: true } as const;
-    this.#connection = new Connection(link, { ...peer, capabilities: welcome.capabilities }, {
+    this.#connection = new Connection(link, peer, {
       message: (_, message) => this.#receive(message),
       closed: (_, failure) => this.#end(failure),
     });
-    this.#connection.memberName = welcome.node.name;
     this.#silence = new SilenceWatch(clock, this.#connection, silenceMs, () => {
       this.#giveUp(silenceMs / 1_000);
     });

@@ -162,7 +162,6 @@ Deno.test("a welcome reads as it was written, and a refusal is its error", () =>
     node: NODE,
     life: OTHER,
     batch: true,
-    capabilities: CAPABILITIES,
   });
   const { life: _life, ...earlier } = welcomeMessage(1, undefined, NODE, OTHER);
   const { cluster, life } = parseWelcome(earlier as Message);

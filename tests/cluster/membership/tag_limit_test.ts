@@ -1,5 +1,4 @@
-import { assertEquals, assertRejects } from "@std/assert";
-import { capabilitiesIn, withCapabilities } from "../../../lib/base/core/mod.ts";
+import { assertRejects } from "@std/assert";
 import { eventually } from "../../support/eventually.ts";
 import { LocalCluster } from "../../support/local_cluster.ts";
 
@@ -16,14 +15,4 @@ Deno.test("nodes with 64 tags start, join and exchange events", async () => {
   await first.publishAndWait("news", 1);
   await eventually("the event", () => received.length === 1, [first, second]);
   await assertRejects(() => cluster.found({ tags: tagsOf(65) }), TypeError, "at most 64");
-});
-
-Deno.test("the capabilities tag never makes a record too large for version 0.1.0", () => {
-  const full = withCapabilities(tagsOf(63), []);
-  assertEquals(Object.keys(full).length, 64);
-  assertEquals(withCapabilities({ ...full, t63: "x" }, []), tagsOf(64));
-  const services = ["s".repeat(4_090)];
-  assertEquals(withCapabilities({}, services), {});
-  assertEquals(capabilitiesIn({}, services), capabilitiesIn(full));
-  assertEquals(capabilitiesIn(tagsOf(63)), []);
 });

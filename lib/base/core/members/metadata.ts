@@ -6,6 +6,8 @@ import { isNonEmptyString } from "../json/json.ts";
 export const RESERVED_TAG_PREFIX = "muster.";
 /** Set while a replica's disk is stalled, so that it cannot count towards the quorum of a write. */
 export const BLOCKED_TAG = "muster.blocked";
+/** The version of a member's service list, if that does not fit in its record. */
+export const SERVICES_TAG = "muster.services";
 
 /** Tags that a user may give a node. */
 export const USER_TAGS = 64;

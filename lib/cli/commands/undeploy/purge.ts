@@ -78,7 +78,6 @@ function wasNeverDeployed({ after, items }: Inventory): boolean {
 }
 
 async function refuseProjectName(session: AppSession, name: string): Promise<void> {
-  // An older master rejects this request, and has no projects.
   const apps = await session.ask({ op: "project", project: name }).then(appNamesOf, () => []);
   if (apps.length === 0) return;
   throw new ClusterError("APP_NOT_FOUND", `${projectAdvice("undeploy", name)} --purge`);
@@ -106,7 +105,7 @@ export class Deletion {
   readonly #session: AppSession;
   readonly #app: string;
   readonly #plan: Inventory;
-  /** The applications purged with this one. Omitted if none, as older masters reject the field. */
+  /** The applications purged with this one. */
   readonly #scope: { alongside?: string[] };
   /** The number that the latest rollout must have. Any other means that somebody has deployed. */
   #after: number;
