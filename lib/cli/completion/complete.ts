@@ -12,7 +12,7 @@ import { commandWords, flagWords, type Word } from "./known_words.ts";
 import { type LastWord, readTyped } from "./typed_words.ts";
 import type { WordKind } from "./usage_places.ts";
 import { type JsonObject, LIST_ENTRIES, readListing } from "../../base/core/mod.ts";
-import { type AppReply, APPS_SERVICE, DEPLOYS_TAG } from "../../hosting/apps/protocol/mod.ts";
+import { APPLICATIONS, type AppView, DEPLOYS_TAG } from "../../hosting/apps/protocol/mod.ts";
 import { QUEUE_SERVICE } from "../../messaging/queues/protocol/mod.ts";
 import type { MemberView } from "../../base/wire/mod.ts";
 import { askState } from "../../messaging/client/mod.ts";
@@ -149,16 +149,13 @@ const CLUSTER_WORDS: Partial<Readonly<Record<WordKind, Ask>>> = {
       summary: allows.join(" "),
     }));
   },
-  apps: async ({ client, timeoutMs }) => {
-    const reply = await client.call({ service: APPS_SERVICE, body: { op: "list" }, timeoutMs });
-    return (reply as unknown as AppReply<"list">).apps.map(({ name, live }) => ({
+  apps: async (access) =>
+    (await deployedApps(access)).map(({ name, live }) => ({
       text: name,
       summary: live === null ? "no live release" : `release ${live}`,
-    }));
-  },
-  projects: async ({ client, timeoutMs }) => {
-    const reply = await client.call({ service: APPS_SERVICE, body: { op: "list" }, timeoutMs });
-    const { apps } = reply as unknown as AppReply<"list">;
+    })),
+  projects: async (access) => {
+    const apps = await deployedApps(access);
     return [...Map.groupBy(apps, ({ project }) => project)].flatMap(([text, { length }]) =>
       text === undefined ? [] : { text, summary: `${length} deployed` }
     );
@@ -167,9 +164,8 @@ const CLUSTER_WORDS: Partial<Readonly<Record<WordKind, Ask>>> = {
     const { master, members } = readMembersView(await ask({ type: "members" }));
     // Waiting for a master would hold back the names of members, which `why` offers too.
     if (master === null || !members.some(({ tags }) => DEPLOYS_TAG in tags)) return [];
-    const call = { service: APPS_SERVICE, body: { op: "list" } };
-    const reply = await client.call({ ...call, timeoutMs: Math.ceil(timeoutMs / 2) });
-    return (reply as unknown as AppReply<"list">).apps.flatMap(({ name, placement = [] }) =>
+    const apps = await deployedApps({ client, timeoutMs: Math.ceil(timeoutMs / 2) });
+    return apps.flatMap(({ name, placement = [] }) =>
       placement.map(({ program, summary }) => ({ text: `${name}/${program}`, summary }))
     );
   },
@@ -208,4 +204,14 @@ async function queueWords(
 
 async function membersOf({ ask }: ClusterAccess): Promise<readonly MemberView[]> {
   return readMembersView(await ask({ type: "members" })).members;
+}
+
+async function deployedApps(
+  { client, timeoutMs }: Pick<ClusterAccess, "client" | "timeoutMs">,
+): Promise<readonly AppView[]> {
+  const { apps } = await APPLICATIONS.call(
+    { op: "list" },
+    (service, body) => client.call({ service, body, timeoutMs }),
+  );
+  return apps;
 }
