@@ -58,9 +58,11 @@ Deno.test("only a service for members may do without rights", () => {
   const services: SystemServices = singleService("muster.page", { from: "member" }, row)
     .offer(({ page }, { from }) => page > 1 && from !== undefined);
   assertEquals(services["muster.page"]?.needs, undefined);
-  assertThrows(() => singleService("muster.page", { from: "anyone" }, row), TypeError, "rights");
+  const single = singleService("muster.page", { from: "anyone" }, row);
+  assertThrows(() => single.offer(() => true), TypeError, "rights");
   const open = { request: unchecked(), reply: reply<null>(), rights: [] };
-  assertThrows(() => tableService("muster.x", { from: "anyone" }, { row, open }), TypeError);
+  const table = tableService("muster.x", { from: "anyone" }, { row, open });
+  assertThrows(() => table.offer(() => null), TypeError);
 });
 
 Deno.test("a further rule sees only values of its shape", () => {

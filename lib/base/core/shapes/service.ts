@@ -96,9 +96,6 @@ function declareService<Request, Reply>(
   rows: readonly Operation[],
   rowOf: (request: Request) => Operation,
 ): Service<Request, Reply> & { call<Result>(request: Request, send: Send): Promise<Result> } {
-  if (callers.from === "anyone" && rows.some(({ rights }) => rights === undefined)) {
-    throw new TypeError(`Clients may call "${name}", so each of its operations needs "rights"`);
-  }
   const parse = (body: unknown): Request => {
     shape(body, name);
     return body as Request;
@@ -111,9 +108,13 @@ function declareService<Request, Reply>(
   return {
     name,
     parse,
-    offer: (handler) => ({
-      [name]: { ...access, serve: (body, call) => handler(parse(body), call) as Json },
-    }),
+    offer(handler) {
+      // This is not checked earlier, because the client's bundle has its tables without rights.
+      if (callers.from === "anyone" && rows.some(({ rights }) => rights === undefined)) {
+        throw new TypeError(`Clients may call "${name}", so each of its operations needs "rights"`);
+      }
+      return { [name]: { ...access, serve: (body, call) => handler(parse(body), call) as Json } };
+    },
     call: <Result>(request: Request, send: Send) => send(name, request as Json) as Promise<Result>,
   };
 }
