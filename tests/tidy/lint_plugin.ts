@@ -49,6 +49,7 @@ const WAITING_FILES: ReadonlySet<string> = new Set([
   "lib/base/core/waiting/retry.ts",
   "lib/base/core/waiting/semaphore.ts",
   "lib/base/core/ports/sql.ts",
+  "lib/base/core/shapes/service.ts",
   "tests/support/simulation/scripted_processes.ts",
 ]);
 const WAITING: ReadonlySet<string> = new Set(["async", "await", "Promise"]);
