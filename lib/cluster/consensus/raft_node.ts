@@ -247,11 +247,6 @@ export class RaftNode {
     return (this.#running as { consensus: Consensus }).consensus.status();
   }
 
-  /** On the leader: the replicas that have not reported support for a table. */
-  nodesWithout(table: string): NodeId[] {
-    return this.#running?.consensus.nodesWithout(table) ?? [];
-  }
-
   /** Whether this node leads. */
   get isLeader(): boolean {
     return this.#running?.consensus.isLeader === true;

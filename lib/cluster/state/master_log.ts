@@ -1,4 +1,4 @@
-import { ClusterError, type Json, type Random, randomId } from "../../base/core/mod.ts";
+import { type Random, randomId } from "../../base/core/mod.ts";
 import type { ConsensusService } from "../consensus/mod.ts";
 import type { RequestWindow } from "./access/mod.ts";
 import { namingOlder } from "./state_errors.ts";
@@ -39,13 +39,11 @@ export class MasterLog {
   /** Returns the cluster's epoch, and draws it first if there is none. */
   async beginEpoch(): Promise<string> {
     const epoch = randomId(this.#random).toString(36).padStart(8, "0").slice(-8);
-    await this.#propose(EPOCH_TABLE, { type: "epoch-begin", epoch });
+    const { name } = EPOCH_TABLE;
+    await this.#consensus.raft.propose({ type: "epoch-begin", epoch }, name).catch((error) => {
+      throw namingOlder(error, name, (node) => this.#consensus.nameOf(node));
+    });
     return this.epoch as string;
-  }
-
-  /** Whether a command of a table has been applied to the local copy. Any member may ask. */
-  hasUsed(table: string): boolean {
-    return this.#replica.hasUsed(table);
   }
 
   /** Passes a `featureGate`. All members know it, so a replica that is down is no obstacle. */
@@ -56,36 +54,11 @@ export class MasterLog {
   }
 
   /**
-   * Checks, without writing anything, that a table's commands could be proposed.
-   *
-   * @throws {ClusterError} `NOT_READY`, naming the replicas that are too old.
-   */
-  checkKnown(kind: TableKind): void {
-    if (this.#replica.hasUsed(kind.name)) return;
-    const missing = this.#consensus.raft.nodesWithout(kind.name);
-    if (missing.length === 0) return;
-    throw this.#named(
-      new ClusterError("NOT_READY", "Unknown table", { details: { missing } }),
-      kind,
-    );
-  }
-
-  /**
    * Checks that the replicas can store that many more bytes of blobs.
    *
    * @throws {ClusterError} `NO_SPACE`.
    */
   checkRoom(bytes: number): void {
     this.#consensus.checkRoom(bytes);
-  }
-
-  async #propose(kind: TableKind, command: Json): Promise<void> {
-    await this.#consensus.raft.propose(command, kind.name).catch((error) => {
-      throw this.#named(error, kind);
-    });
-  }
-
-  #named(error: unknown, { name }: TableKind): unknown {
-    return namingOlder(error, name, (node) => this.#consensus.nameOf(node));
   }
 }

@@ -99,11 +99,6 @@ export class Consensus implements Machine<ConsensusInput, ConsensusEffect> {
     this.#replica.tables = names;
   }
 
-  /** On the leader: the replicas that have not reported support for a table. */
-  nodesWithout(table: string): string[] {
-    return this.#leadership?.nodesWithout(table) ?? [];
-  }
-
   /** Whether this node is the leader. */
   get isLeader(): boolean {
     return this.#replica.role === "leader";

@@ -155,7 +155,7 @@ export class Leader {
 
   propose(proposals: readonly Proposal[]): void {
     for (const { request, data, table, isTableUsed = false } of proposals) {
-      const older = table === undefined || isTableUsed ? [] : this.nodesWithout(table);
+      const older = table === undefined || isTableUsed ? [] : this.#nodesWithout(table);
       if (this.#transfer !== undefined) {
         this.refuse(request, "NOT_MASTER", "Leadership is being handed over");
       } else if (this.#uncommittedBytes >= this.#replica.uncommittedBytes) {
@@ -396,7 +396,7 @@ export class Leader {
   }
 
   /** The other voters and learners that have not reported support for a table. */
-  nodesWithout(table: string): NodeId[] {
+  #nodesWithout(table: string): NodeId[] {
     const { config: { voters, learners }, id } = this.#replica;
     return [...voters, ...learners].filter((node) =>
       node !== id && this.#progress.get(node)?.tables.includes(table) !== true
