@@ -141,10 +141,9 @@ Deno.test("a program's client shows its token to no other member", () =>
     }).output();
     assertEquals(await new Blob([stdout, stderr]).text(), "2 []\n");
 
-    // A client that is told to does show it to another member, which counts that but logs nothing.
+    // A client that is given only another member does show it there, which counts the refusal.
     await assertRejects(() => connect({ clusterip: ada.address, token }));
     assertMatch(await refusals(), /muster_refused_total/);
-    assertNotMatch(JSON.stringify(ada.events), /Rejected/);
   }));
 
 if (!HAS_RELEASES) {

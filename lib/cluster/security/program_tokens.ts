@@ -108,7 +108,7 @@ export class ProgramTokens {
     if (id !== this.#id) {
       // Retryable, so that a client which has learned of other members returns to its own.
       const reason = "That is the token of a program, and only the node that runs it accepts it";
-      throw new ClusterError("UNREACHABLE", reason, { details: { localToken: true } });
+      throw new ClusterError("UNREACHABLE", reason);
     }
     const token = this.#live.get(this.#identity.cryptography.digest(secret));
     if (token === undefined) throw stopped();

@@ -31,6 +31,9 @@ const OPERATIONS: Readonly<Record<string, Json[]>> = {
   "muster.security": ["token-list", "ca-status"].map((op) => ({ op })),
   "muster.backup": [{ op: "begin" }, { op: "chunk", backup: 1, part: 0 }],
   "muster.errors": [{ service: "greet" }],
+  "muster.exec": [{ app: "a", command: ["true"] }],
+  "muster.files": ["upload", "list", "read"]
+    .map((op) => ({ op, app: "a", files: { id: "0".repeat(64), count: 0, bytes: 0 } })),
   "muster.history": [{ range: "3h" }],
   "muster.node": ["status", "leave", "reload-config"].map((type) => ({ type })),
   "muster.policy": ["set", "del"].map((op) => ({ op, service: "greet" })),
