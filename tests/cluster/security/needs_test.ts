@@ -32,8 +32,6 @@ const OPERATIONS: Readonly<Record<string, Json[]>> = {
   "muster.backup": [{ op: "begin" }, { op: "chunk", backup: 1, part: 0 }],
   "muster.errors": [{ service: "greet" }],
   "muster.exec": [{ app: "a", command: ["true"] }],
-  "muster.files": ["upload", "list", "read"]
-    .map((op) => ({ op, app: "a", files: { id: "0".repeat(64), count: 0, bytes: 0 } })),
   "muster.history": [{ range: "3h" }],
   "muster.node": ["status", "leave", "reload-config"].map((type) => ({ type })),
   "muster.policy": ["set", "del"].map((op) => ({ op, service: "greet" })),
@@ -155,4 +153,18 @@ Deno.test("a token without rights is forbidden everything", async () => {
   }
   assertEquals(allowed, []);
   assertEquals(await client.call({ service: "echo", body: 1 }), 1);
+});
+
+Deno.test("not even an admin gets the keys that encrypt the secrets", async () => {
+  const founded = Promise.withResolvers<void>();
+  const start = { secured: securedPorts(), founds: true, founded: () => founded.resolve() };
+  const options = { port: 0, profile: "local", join: [], makeMasterOnError: true } as const;
+  await using founder = await startSecuredNode(start, systemPorts(), options);
+  await founded.promise;
+  const token = await newToken(founder, "admin", ["admin"]);
+  const ports = await portsWithToken(start.secured, systemPorts(), token);
+  await using admin = await Client.connect(ports, [parseAddress(founder.address)]);
+  await admin.call({ service: SECURITY_SERVICE, body: { op: "token-list" } });
+  const asking = () => admin.call({ service: SECURITY_SERVICE, body: { op: "seal" } });
+  await assertRejects(asking, Error, '"op" must be one of');
 });
