@@ -23,7 +23,3 @@ export function join(): Promise<never> {
     "join() needs Deno: on Node.js, start a node with the muster command and connect() to it";
   return Promise.reject(new ClusterError("NOT_SUPPORTED", message));
 }
-
-export class Node {
-  static start = join;
-}
