@@ -356,7 +356,8 @@ function composeParts(
       membership.directory.offering(service).some((id) => id !== node.id),
   });
   const hold = new Hold(node, consensus, state, rpc.client);
-  const version = new ClusterVersion(node, membership, consensus, state);
+  const absent = () => bootstrap.former.absent;
+  const version: ClusterVersion = new ClusterVersion(node, membership, consensus, state, absent);
   const cluster = { membership, consensus, state, rpc, hold };
   const queues: Queues = new Queues(node, cluster, {
     transact: (...job) => transactions.transactJob(...job),

@@ -3,6 +3,7 @@ import {
   ClusterError,
   isLive,
   type JsonObject,
+  type NodeId,
   releaseOfVersion,
   sleep,
   supersededOf,
@@ -42,14 +43,19 @@ export class ClusterVersion implements Part {
   readonly #state: SharedState;
   readonly #table: AgreedTable<VersionTable, VersionCommand>;
   readonly #master: MasterRole<void>;
+  readonly #absent: () => readonly { id: NodeId; name: string }[];
+  /** The highest version that a master has reported. */
+  #reported = 0;
 
-  /** Does nothing until this node is the master. */
+  /** `absent` lists the members that could return with their data, also after a long time. */
   constructor(
     node: NodeContext,
     membership: MembershipService,
     consensus: Leadership,
     state: SharedState,
+    absent: () => readonly { id: NodeId; name: string }[],
   ) {
+    this.#absent = absent;
     this.#node = node;
     this.#membership = membership;
     this.#consensus = consensus;
@@ -59,13 +65,13 @@ export class ClusterVersion implements Part {
     consensus.onLeading.subscribe(() => this.#master.isDue && void this.#master.begin());
   }
 
-  /** The version by the local copy. The cluster's may be higher, but never lower. */
+  /** The version as far as this member knows. The cluster's may be higher, but never lower. */
   get known(): number {
-    return this.#table.copy.current;
+    return Math.max(this.#table.copy.current, this.#reported);
   }
 
   /**
-   * The cluster's version. It asks the master only while the local copy is behind this release.
+   * The cluster's version. It asks the master only while `known` is behind this release.
    *
    * @throws {ClusterError} `NO_QUORUM` if there is no master to ask.
    */
@@ -73,10 +79,12 @@ export class ClusterVersion implements Part {
     if (this.known === CLUSTER_VERSION) return this.#report();
     const { leaderCalls } = this.#state;
     try {
-      return await VERSION_SERVICE.call(
+      const report = await VERSION_SERVICE.call(
         null,
         (service, body) => leaderCalls.call(service, body, VERSION_CALL_MS, undefined, true),
       );
+      this.#reported = Math.max(this.#reported, report.current);
+      return report;
     } catch (error) {
       // A master that lacks the service is itself behind.
       const { leader } = this.#consensus;
@@ -119,8 +127,8 @@ export class ClusterVersion implements Part {
   }
 
   /**
-   * A member that is down counts as it was last seen, so that it can still be rolled back. A
-   * replica that gossip has forgotten counts as behind.
+   * A member that is down counts as it was last seen, so that it can still be rolled back. One
+   * that gossip has forgotten counts as behind, unless another member has its name by now.
    */
   #behind(): string[] {
     const members = this.#membership.members();
@@ -130,8 +138,13 @@ export class ClusterVersion implements Part {
       return (isLive(state) || mayReturn) && versionIn(tags) < CLUSTER_VERSION;
     });
     const { voters, learners } = this.#consensus.view;
-    const forgotten = [...voters, ...learners].filter((id) => !this.#membership.record(id));
-    return [...older.map(({ id }) => id), ...forgotten].map((id) => this.#consensus.nameOf(id));
+    const isForgotten = (id: NodeId) => this.#membership.record(id) === undefined;
+    const replicas = [...voters, ...learners].filter(isForgotten);
+    const absent = this.#absent().filter(({ id, name }) =>
+      isForgotten(id) && !replicas.includes(id) && !members.some((each) => each.name === name)
+    );
+    const names = [...older, ...absent].map(({ name }) => name);
+    return [...names, ...replicas.map((id) => this.#consensus.nameOf(id))];
   }
 
   async #raiseIfDue(): Promise<VersionReport> {

@@ -6,6 +6,7 @@ import {
   Signal,
   VERSION_TAG,
 } from "../../../lib/base/core/mod.ts";
+import type { FormerMember } from "../../../lib/cluster/bootstrap/mod.ts";
 import { withFolderTag } from "../../../lib/cluster/consensus/mod.ts";
 import { ClusterVersion } from "../../../lib/cluster/state/mod.ts";
 import {
@@ -26,7 +27,7 @@ const OLD = withFolderTag({}, true);
 const NEW = { ...OLD, [VERSION_TAG]: `${CLUSTER_VERSION}` };
 
 /** The part on ada, who is the master, beside the member grace. */
-function besideGrace(fields: object, voters = ["ada", "grace"]) {
+function besideGrace(fields: object, voters = ["ada", "grace"], absent: FormerMember[] = []) {
   const ada = { id: "ada", name: "ada", address: "a:1", state: "alive", tags: NEW };
   const grace = {
     id: "grace",
@@ -66,7 +67,7 @@ function besideGrace(fields: object, voters = ["ada", "grace"]) {
     never,
     never,
   ];
-  const version = new ClusterVersion(...parts);
+  const version = new ClusterVersion(...parts, () => absent);
   return { version, consensus, grace, clock };
 }
 
@@ -82,10 +83,12 @@ Deno.test("the version rises only when no member could still run the previous re
     { grace: { state: "left", tags: withFolderTag({}, false) }, behind: [] },
     { grace: { tags: withFolderTag({}, false) }, behind: ["grace"] },
     { grace: { tags: NEW }, voters: ["ada", "alan"], behind: ["alan"] },
+    { grace: { tags: NEW }, absent: [{ id: "alan", name: "alan" }], behind: ["alan"] },
+    { grace: { tags: NEW }, absent: [{ id: "her first id", name: "grace" }], behind: [] },
   ];
-  for (const { grace, voters, behind } of cases) {
+  for (const { grace, voters, absent, behind } of cases) {
     const current = behind.length === 0 ? CLUSTER_VERSION : PREVIOUS;
-    const { version } = besideGrace(grace, voters);
+    const { version } = besideGrace(grace, voters, absent);
     assertEquals(await version.read(), { current, behind }, JSON.stringify(grace));
   }
 });
@@ -113,6 +116,8 @@ Deno.test("a feature is refused until the master has seen the last member's upgr
 Deno.test("the version never falls, outlasts a snapshot, and stops a replica that is behind it", () => {
   const registry = new TableRegistry([VERSION_TABLE]);
   const state = new State(registry);
+  // The previous release has no such table, and must read snapshots until the version rises.
+  State.restore([...state.snapshot()], new TableRegistry());
   const raise = (version: unknown) =>
     state.apply(state.appliedIndex + 1, { type: "version-raise", version }, "version").outcome.ok;
   assertEquals([raise(CLUSTER_VERSION), raise(1), raise("10")], [true, true, false]);
@@ -149,4 +154,9 @@ Deno.test("once it has risen, no member admits the previous release", async () =
     member: { ...node, tags: {}, services: [] },
   });
   assertEquals([answer?.["code"], answer?.["retryable"]], ["NEWER_CLUSTER", false]);
+  using again = await WireClient.connect(parseAddress(observer.address).port);
+  assertEquals(
+    (await again.ask({ type: "hello", protocol: 1, ...hello }))?.["code"],
+    "NEWER_CLUSTER",
+  );
 });

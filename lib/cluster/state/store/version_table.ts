@@ -37,8 +37,12 @@ export const VERSION_TABLE: TableKind = {
 
 /** Holds the cluster version. */
 export class VersionTable implements ReplicatedTable {
+  #raisedTo: number | undefined;
+
   /** Until it is first raised, members of the previous release may exist. */
-  current: number = OLDEST_PEER_VERSION;
+  get current(): number {
+    return Math.max(this.#raisedTo ?? 0, OLDEST_PEER_VERSION);
+  }
 
   /** Throws `NEWER_CLUSTER` for a version above this release's. */
   apply({ version }: VersionCommand): object {
@@ -46,9 +50,9 @@ export class VersionTable implements ReplicatedTable {
     return { type: "done", changed: true };
   }
 
-  /** One item: the version. */
+  /** Empty until the first raise: the previous release would stop at an item. */
   snapshot(): SnapshotSection[] {
-    return [sectionOf(NAME, [this.current])];
+    return [sectionOf(NAME, this.#raisedTo === undefined ? [] : [this.#raisedTo])];
   }
 
   /** Throws like `apply`. */
@@ -61,6 +65,6 @@ export class VersionTable implements ReplicatedTable {
 
   #raise(version: number): void {
     if (version > CLUSTER_VERSION) throw newerCluster(`the version ${releaseOfVersion(version)}`);
-    this.current = Math.max(this.current, version);
+    this.#raisedTo = Math.max(this.#raisedTo ?? 0, version);
   }
 }

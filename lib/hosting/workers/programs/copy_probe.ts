@@ -11,6 +11,7 @@ import {
   setAwakeTimer,
   tryParseObject,
 } from "../../../base/core/mod.ts";
+import { codeOfNote } from "../../../base/migrations/releases/mod.ts";
 import { COPY_NOTE_CHARACTERS, type CopyStatus } from "../../../base/wire/mod.ts";
 import { CHECK_TIMEOUT_MS, COPY_ANSWER_CHARACTERS } from "../limits.ts";
 
@@ -48,7 +49,7 @@ export function askCopy(
 
 /** Reads a worker's response. Its body is optional, and so is each field. */
 export function readAnswer(status: number | undefined, body: string): Answer {
-  const { ready, failing, canTakeOver, lagBytes, needsRestart, note, noteCode } =
+  const { ready, failing, canTakeOver, lagBytes, needsRestart, note, noteCode = codeOfNote(note) } =
     tryParseObject(body) ?? {};
   const isPrimary = status === 200;
   const isReady = ready !== false;

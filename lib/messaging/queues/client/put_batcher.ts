@@ -48,6 +48,8 @@ export class PutBatcher {
   /** Whether the engine lets jobs with deduplication ids share a request, once it has said. */
   #withIds: boolean | undefined;
   #isProbing = false;
+  /** Puts wait only for the first probe. */
+  #hasProbed = false;
 
   constructor(sender: PutSender) {
     this.#sender = sender;
@@ -96,10 +98,9 @@ export class PutBatcher {
     const batch = this.#open;
     this.#open = undefined;
     if (batch === undefined) return;
-    if (this.#isProbing) return;
-    if (this.#withIds === undefined && batch.jobs.length > 1 && hasIds(batch)) {
-      void this.#probe(batch.queue);
-    } else this.flush();
+    const needsProbe = this.#withIds === undefined && batch.jobs.length > 1 && hasIds(batch);
+    if (needsProbe && !this.#isProbing) void this.#probe(batch.queue);
+    if (this.#hasProbed || !this.#isProbing) this.flush();
   }
 
   async #probe(queue: string): Promise<void> {
@@ -115,6 +116,7 @@ export class PutBatcher {
       // The puts meet the same error on their own.
     }
     this.#isProbing = false;
+    this.#hasProbed = true;
     this.flush();
   }
 

@@ -170,6 +170,8 @@ Deno.test("a first host shows a primary's notes, except that it is the only copy
   const codesOf = (answer: JsonObject) => databaseState([ALONE], 1, answer).codes;
   assertEquals(codesOf({ note: "its disk is full" }), ["APP_NOTE"]);
   assertEquals(codesOf(ONE_COPY), []);
+  const ofOldScripts = "commits are acknowledged with one copy, until it has a synchronous standby";
+  assertEquals(codesOf({ note: ofOldScripts }), []);
 });
 
 Deno.test("a database that an operator has stopped needs a start, not a restore", () => {
