@@ -153,7 +153,8 @@ export class LocalConsole implements AsyncDisposable {
   async #grant(): Promise<SessionGrant> {
     if (this.#ports.network.token === undefined) return { principal: null, rules: ["admin"] };
     const { grant } = await callerOf(await this.#member()).ask({ type: "members", grant: true });
-    return grant as SessionGrant;
+    if (grant !== undefined) return grant as SessionGrant;
+    throw new ClusterError("FORBIDDEN", "The console needs a client's or an admin's token");
   }
 }
 

@@ -5,7 +5,7 @@ import {
   CERTS_SERVICE,
   type CertsRequest,
 } from "../../hosting/certificates/mod.ts";
-import { decodeFileLossily, readPem } from "../../base/core/mod.ts";
+import { readPem } from "../../base/core/mod.ts";
 import { askSecured } from "../access/security_request.ts";
 import { targetOf } from "../access/with_client.ts";
 import { CLIENT_FLAGS, timeoutOf } from "../arguments/flag_values.ts";
@@ -80,7 +80,7 @@ const setupCommand: Command = {
       throw new UsageError("--directory-ca needs --directory");
     }
     const directoryCa = path &&
-      readPem(decodeFileLossily(await readWhole(context, path))).certificates.join("\n");
+      readPem(new TextDecoder().decode(await readWhole(context, path))).certificates.join("\n");
     if (directoryCa === "") throw new UsageError(`--directory-ca: ${path} has no PEM certificate`);
     const view = await ask(args, context, {
       op: "setup",

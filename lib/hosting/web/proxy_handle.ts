@@ -1,11 +1,4 @@
-import {
-  ClusterError,
-  decodeFileLossily,
-  Ending,
-  maskedSecrets,
-  messageOf,
-  type Timer,
-} from "../../base/core/mod.ts";
+import { ClusterError, Ending, maskedSecrets, messageOf, type Timer } from "../../base/core/mod.ts";
 import { siteHosts } from "../routes/mod.ts";
 import {
   certifiedRoute,
@@ -366,10 +359,8 @@ async function readCertificate(
       throw new ClusterError("NOT_PERMITTED", `${what}: give the permission --allow-read=${path}`);
     }
     try {
-      if (isolation === undefined) return decodeFileLossily(await Deno.readFile(path));
-      return decodeFileLossily(
-        processes.readEnvFile?.(tls[field], cwd, isolation) ?? new Uint8Array(),
-      );
+      if (isolation === undefined) return await Deno.readTextFile(path);
+      return new TextDecoder().decode(processes.readEnvFile?.(tls[field], cwd, isolation));
     } catch (cause) {
       throw new ClusterError("BAD_REQUEST", `${what}: ${messageOf(cause)}`, { cause });
     }

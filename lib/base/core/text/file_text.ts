@@ -13,19 +13,11 @@ export function decodeFile(bytes: Uint8Array): string {
   try {
     text = new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes);
   } catch {
-    throw notText(decodeFileLossily(bytes));
+    throw notText(new TextDecoder(encodingOf(bytes)).decode(bytes));
   }
   // UTF-16 without a mark, as PowerShell's `>>` appends it, is often valid UTF-8 with NULs.
   if (text.includes("\0")) throw notText(text);
   return text;
-}
-
-/**
- * Decodes a file of which only ASCII counts, such as PEM, whose comments may be in any encoding.
- * Invalid bytes become U+FFFD.
- */
-export function decodeFileLossily(bytes: Uint8Array): string {
-  return new TextDecoder(encodingOf(bytes)).decode(bytes);
 }
 
 /** `TextDecoder` strips a byte order mark, but does not choose the encoding by it. */

@@ -22,7 +22,8 @@ export interface PemFile {
 export function readPem(text: string): PemFile {
   const certificates: string[] = [];
   const keys: string[] = [];
-  const uncommented = text.replace(/^[\ufeff \t]*#.*/gm, "");
+  // Without its NULs, UTF-16 that was decoded as UTF-8 is ASCII. PowerShell's `>` writes it.
+  const uncommented = text.replaceAll("\0", "").replace(/^[\ufeff\ufffd \t]*#.*/gm, "");
   const rest = uncommented.replace(BLOCK, (whole, label: string, headers = "", body: string) => {
     const base64 = body.replace(/\s/g, "");
     if (base64.length % 4 !== 0 || !BASE64.test(base64)) return whole;

@@ -1,6 +1,6 @@
 import { createPrivateKey } from "node:crypto";
 import { checkServerIdentity, type PeerCertificate } from "node:tls";
-import { decodeFileLossily, readPem } from "../../core/mod.ts";
+import { readPem } from "../../core/mod.ts";
 import { chainError } from "../server_certificate.ts";
 import { refusal } from "./failures.ts";
 import type { Pem, TlsOptions } from "./tls_options.ts";
@@ -65,7 +65,7 @@ function read(pem: Pem): string {
     throw refusal(`TLS failed: Deno needs --allow-read for the file of ${pem.option}`);
   }
   try {
-    return decodeFileLossily(Deno.readFileSync(pem.path));
+    return Deno.readTextFileSync(pem.path);
   } catch (error) {
     throw refusal(`TLS failed: cannot read the file of ${pem.option} (${(error as Error).name})`);
   }

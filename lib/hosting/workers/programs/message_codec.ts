@@ -1,6 +1,7 @@
 import {
   type Capability,
   type Clock,
+  CLUSTER_VERSION,
   ClusterError,
   isInteger,
   isJsonObject,
@@ -86,7 +87,12 @@ export class MessageCodec implements Codec {
   }
 
   begin(): void {
-    const hello = { type: "hello", protocol: PROTOCOL, capabilities: ANNOUNCED_CAPABILITIES };
+    const hello = {
+      type: "hello",
+      protocol: PROTOCOL,
+      version: CLUSTER_VERSION,
+      capabilities: ANNOUNCED_CAPABILITIES,
+    };
     this.#write(JSON.stringify({ ...hello, ...this.#greeting }));
   }
 

@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import { assertEquals, assertThrows } from "@std/assert";
-import { decodeFile, decodeFileLossily } from "../../../../lib/base/core/mod.ts";
+import { decodeFile } from "../../../../lib/base/core/mod.ts";
 
 function utf16(text: string): Buffer {
   return Buffer.from(text, "utf16le");
@@ -10,10 +10,7 @@ Deno.test("a file is decoded by its byte order mark, which is removed", () => {
   for (const text of ["", "a=é\r\n数据😀\ufffd\n"]) {
     const marked = `\ufeff${text}`;
     const saved = [Buffer.from(text), Buffer.from(marked), utf16(marked), utf16(marked).swap16()];
-    for (const bytes of saved) {
-      assertEquals(decodeFile(bytes), text);
-      assertEquals(decodeFileLossily(bytes), text);
-    }
+    for (const bytes of saved) assertEquals(decodeFile(bytes), text);
   }
 });
 

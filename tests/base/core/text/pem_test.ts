@@ -24,6 +24,7 @@ const SAVED_AS: readonly ((text: string) => string)[] = [
   (text) => text.replaceAll("\n", "\r"),
   (text) => text.replaceAll("\n", " \n\t"),
   (text) => text.replace(/^(-----END.*)\n(?=-)/gm, "$1").trimEnd(),
+  (text) => `\ufffd\ufffd${text.replace(/[^]/g, "$&\0")}`,
 ];
 
 Deno.test("a PEM file reads the same however it was put together and saved", () => {

@@ -227,6 +227,7 @@ Deno.test("a mistake or an exceeded limit is an error with its line", () => {
     [xml("<server name=s3cret/>"), 'line 3: expected name="value"'],
     [xml('<server name="&s3cret;"/>'), "line 3: write & as &amp; (entities of the DOCTYPE"],
     [xml("a & s3cret"), "line 3: write & as &amp;"],
+    ["<!-- <endurox></endurox> -->", "line 1: expected an element"],
     [xml("<!-- s3cret"), "line 3: the comment is never closed"],
     [xml("<a>".repeat(40)), "line 3: elements may be nested at most 32 deep"],
     [xml(`<server name="a"><envs>${doubling}</envs></server>`), "line 3: with defaults and"],

@@ -75,5 +75,7 @@ export function parseXml(text: string): Setting {
     throw faultAt(parser.line + 1, `${ADVICE[symptom] ?? `invalid XML (${symptom})`}${place}`);
   };
   parser.write(text).close();
-  return document.parts[0] as Setting;
+  const [root] = document.parts;
+  if (root === undefined) throw faultAt(1, "expected an element");
+  return root;
 }
