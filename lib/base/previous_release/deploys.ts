@@ -32,6 +32,8 @@ interface Application {
 /**
  * An application as 0.8.0 would store it. A master of that release compares a deploy with the live
  * release field by field, so without the marks it would roll out an unchanged file again.
+ *
+ * @internal
  */
 export function withVersionMarks<Stored extends Application>(application: Stored): Stored {
   const marks = Object.keys(application).flatMap((field) => VERSION_MARKS[field] ?? []);

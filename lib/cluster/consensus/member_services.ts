@@ -13,7 +13,11 @@ import type { RaftNode } from "./raft_node.ts";
 import { type Release, RELEASE_SERVICE } from "./release.ts";
 import { SNAPSHOT_SERVICE, SnapshotReceiver } from "./snapshot_transfer.ts";
 
-/** Asks the master to transfer leadership to the member `to`, or else to the best voter. */
+/**
+ * Asks the master to transfer leadership to the member `to`, or else to the best voter.
+ *
+ * @internal
+ */
 export const TRANSFER_SERVICE = singleService("muster.transfer", { from: "anyone" }, {
   request: unchecked<{ readonly to?: NodeId } | null>(),
   reply: reply<NodeId>(),

@@ -32,7 +32,11 @@ const CHUNK_TIMEOUT_MS = 10_000;
 
 const node = nonEmptyString(64);
 
-/** Downloads a backup: `begin`, then `chunk` for part 0, 1, 2, … from the `node` of that reply. */
+/**
+ * Downloads a backup: `begin`, then `chunk` for part 0, 1, 2, … from the `node` of that reply.
+ *
+ * @internal
+ */
 export const BACKUP = tableService(BACKUP_SERVICE, { from: "anyone" }, {
   begin: {
     request: openObject({}, { stale: boolean, node }),
@@ -93,6 +97,8 @@ export class Backups {
    * Serves a request, or forwards it to a replica.
    *
    * @throws {ClusterError} `NO_QUORUM`, `TOO_MANY`, `BAD_REQUEST`.
+   *
+   * @internal
    */
   async serve(request: BackupRequest): Promise<BackupReply> {
     const { node = this.#id } = request;

@@ -51,7 +51,7 @@ const LIST = {
   reply: reply<LocksPage>(),
 };
 
-/** The service that lists locks and leases. */
+/** @internal The service that lists locks and leases. */
 export const LOCKS_SERVICE = singleService("muster.locks", { from: "anyone" }, {
   ...LIST,
   rights: ["see"],

@@ -21,7 +21,11 @@ import {
 } from "./protocol/mod.ts";
 import type { AppReport, Assignment } from "./rollout/mod.ts";
 
-/** The master's service for members that accept deploys. Its `Roster` validates their reports. */
+/**
+ * The master's service for members that accept deploys. Its `Roster` validates their reports.
+ *
+ * @internal
+ */
 export const SYNC_SERVICE = singleService("muster.apps-sync", { from: "member" }, {
   request: unchecked<SyncRequest>(),
   reply: reply<SyncReply>(),
@@ -38,10 +42,10 @@ const relayed = object({
   isRestricted: boolean,
 });
 
-/** An operator's request, as a member passes it on to the master. */
+/** @internal An operator's request, as a member passes it on to the master. */
 export type Relayed = TypeOf<typeof relayed>;
 
-/** The master's service for operators' requests. */
+/** @internal The master's service for operators' requests. */
 export const MASTER_SERVICE = singleService("muster.apps-master", { from: "member" }, {
   request: relayed,
   reply: reply<AppReply>(),
@@ -51,27 +55,31 @@ export const MASTER_SERVICE = singleService("muster.apps-master", { from: "membe
   }],
 });
 
-/** The master's service that says whether a member may have an application's files. */
+/** @internal The master's service that says whether a member may have an application's files. */
 export const ACCESS_SERVICE = singleService("muster.apps-access", { from: "member" }, {
   request: object({ member: string, app: string }),
   reply: reply<boolean>(),
 });
 
-/** A member's service for a command that a voter has authorized. */
+/** @internal A member's service for a command that a voter has authorized. */
 export const COMMAND_SERVICE = singleService(
   "muster.apps-command",
   { from: "voter" },
   EXEC_OPERATION,
 );
 
-/** As `COMMAND_SERVICE`, for a caller without `admin`: only a member that isolates serves it. */
+/**
+ * As `COMMAND_SERVICE`, for a caller without `admin`: only a member that isolates serves it.
+ *
+ * @internal
+ */
 export const ISOLATED_COMMAND_SERVICE = singleService(
   "muster.apps-isolated-command",
   { from: "voter" },
   EXEC_OPERATION,
 );
 
-/** A member's service that tells another how its proxy is reached. */
+/** @internal A member's service that tells another how its proxy is reached. */
 export const CONTACT_SERVICE = singleService("muster.apps-proxy", { from: "member" }, {
   request: unchecked<null>(),
   reply: reply<PeerContact | null>(),

@@ -28,7 +28,7 @@ const SETUP = object({
 });
 const view = reply<CertificatesView>();
 
-/** The service behind `muster certs`. */
+/** @internal The service behind `muster certs`. */
 export const CERTS_SERVICE = tableService("muster.certs", { from: "anyone", token: "direct" }, {
   list: { request: object({}), reply: view, rights: ["operate"] },
   setup: { request: SETUP, reply: view, rights: ["admin"] },

@@ -171,7 +171,7 @@ export const SECRET_OPERATIONS = {
   },
 };
 
-/** The service through which a client sets, lists and deletes secrets. */
+/** @internal The service through which a client sets, lists and deletes secrets. */
 export const SECRETS_SERVICE = tableService(
   "muster.secrets",
   { from: "anyone", token: "direct" },
@@ -181,7 +181,7 @@ export const SECRETS_SERVICE = tableService(
 /** A client's request. */
 export type SecretsRequest = RequestOf<typeof SECRETS_SERVICE>;
 
-/** The reply to it. */
+/** @internal The reply to it. */
 export type SecretsReply<Op extends SecretsRequest["op"] = SecretsRequest["op"]> = ReplyIn<
   typeof SECRET_OPERATIONS[Op]
 >;

@@ -54,7 +54,7 @@ const order = {
   rights: operate,
 };
 
-/** Lists and controls the programs of one member. */
+/** @internal Lists and controls the programs of one member. */
 export const SERVING_SERVICE = tableService("muster.serving", { from: "anyone" }, {
   /** With a string in `after`, it is read in pages. */
   ps: {

@@ -20,5 +20,5 @@
  *
  * @module
  */
-export { EVENT_OPERATIONS } from "./operations.ts";
+export { EVENT_OPERATIONS, type PublishRequest, type SubscribeRequest } from "./operations.ts";
 export { type EventStore, PubSub } from "./pubsub_part.ts";

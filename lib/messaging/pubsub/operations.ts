@@ -43,9 +43,9 @@ const subscription = object({}, {
 });
 const subscribe = either("pattern", "inbox", true, subscription);
 
-/** The body of a publish request. */
+/** @internal The body of a publish request. */
 export type PublishRequest = TypeOf<typeof publish>;
-/** The body of a subscribe request. */
+/** @internal The body of a subscribe request. */
 export type SubscribeRequest = TypeOf<typeof subscribe>;
 
 /** The operations on events. Each is a service of its own, `muster.NAME`. */

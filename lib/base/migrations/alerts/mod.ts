@@ -6,10 +6,13 @@
 
 /** A channel's secret, as any release has written it. */
 export interface WrittenChannel<Kind extends string> {
+  /** The service, or the one that stood in for it. */
   readonly kind: Kind;
+  /** Where messages go. */
   readonly url?: string;
   /** Where 0.7.0 and 0.8.0 put the URL of the kinds that their predecessor did not know. */
   readonly chatUrl?: string;
+  /** The CA of that URL's certificate. */
   readonly ca?: string;
 }
 
@@ -31,7 +34,9 @@ export function upgradeChannel<Kind extends string>(
 
 /** What a migration reads of a problem in the ledger. */
 export interface WrittenProblem {
+  /** When the ledger first saw it. */
   readonly since: number;
+  /** Its alert, if one was sent. */
   readonly sent: { readonly at: number; readonly since?: number } | null;
 }
 

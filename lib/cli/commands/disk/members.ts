@@ -29,6 +29,8 @@ export interface DiskAnswers<Reply> {
  * Sends a request to each member with `--deploys`, or only to `node`. It needs no quorum.
  *
  * @throws {ClusterError} `FORBIDDEN` if the token lacks the right.
+ *
+ * @internal
  */
 export async function askDisks<Op extends DiskRequest["op"]>(
   client: Pick<FailoverClient, "call" | "request">,

@@ -16,7 +16,9 @@ import { newerCluster } from "./table_registry.ts";
 
 /** Raises the cluster version. It never falls. */
 export interface VersionCommand {
+  /** The command's name. */
   readonly type: "version-raise";
+  /** The new version. */
   readonly version: number;
 }
 

@@ -11,9 +11,13 @@ import { PeerFault, Transfer } from "./transfer.ts";
 
 /** A valid request of `muster.files`, whose table is in `apps/protocol`. */
 export interface FilesRequest {
+  /** What to do. */
   readonly op: "upload" | "list";
+  /** The application. */
   readonly app: string;
+  /** The release's files. */
   readonly files: ReleaseFiles;
+  /** The applications whose image layers an upload may skip. */
   readonly siblings?: unknown;
 }
 

@@ -255,7 +255,7 @@ export class MemberFiles implements ReleaseStore {
     return this.#service.serve(request, call);
   }
 
-  /** Serves `muster.files-read`. */
+  /** @internal Serves `muster.files-read`. */
   serveRead(request: ReadRequest, call: ServedCall): Promise<boolean | null> {
     return this.#service.read(request, call);
   }

@@ -50,7 +50,11 @@ export class PullService {
     this.#dependencies = dependencies;
   }
 
-  /** Serves a {@linkcode PullOrder}. Without one, it returns the member's architecture. */
+  /**
+   * Serves a {@linkcode PullOrder}. Without one, it returns the member's architecture.
+   *
+   * @internal
+   */
   async serve(order: PullOrder | null, { pipe, signal }: ServedCall): Promise<PullResult | string> {
     if (order === null || pipe === undefined) return ARCHITECTURE;
     const { member, clock } = await this.#dependencies.files.disk();

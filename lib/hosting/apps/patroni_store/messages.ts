@@ -26,7 +26,7 @@ export const STORE_METHODS = [
   "watch",
 ] as const;
 
-/** The master's service for gateways. */
+/** @internal The master's service for gateways. */
 export const STORE_SERVICE = singleService("muster.apps-etcd", { from: "member" }, {
   request: object({
     /** The application that the gateway has authenticated. */

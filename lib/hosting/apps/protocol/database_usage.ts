@@ -13,7 +13,7 @@ import { EXEC_WORDS } from "./limits.ts";
 
 const callers = { from: "anyone", token: "direct-or-relayed" } as const;
 
-/** The member with the primary of the server `app` serves this. */
+/** @internal The member with the primary of the server `app` serves this. */
 export const DATABASE_USAGE_SERVICE = singleService("muster.database-usage", callers, {
   request: object({ app: matching("the name of an application", /^[\w-]{1,63}$/) }, {
     text: boolean,
@@ -28,7 +28,7 @@ export const DATABASE_USAGE_SERVICE = singleService("muster.database-usage", cal
 /** A request to {@linkcode DATABASE_USAGE_SERVICE}. */
 export type UsageRequest = RequestOf<typeof DATABASE_USAGE_SERVICE>;
 
-/** Each member that accepts deploys serves this, and tries the `settings`. */
+/** @internal Each member that accepts deploys serves this, and tries the `settings`. */
 export const DATABASE_SOFTWARE_SERVICE = singleService("muster.database-software", callers, {
   request: object({}, { settings: array(matching("NAME=VALUE", /^[a-z]\w*=[^\0]*$/), EXEC_WORDS) }),
   reply: reply<HostSoftware>(),

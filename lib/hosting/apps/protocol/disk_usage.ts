@@ -14,7 +14,7 @@ const deletion = {
   rights: ["admin"],
 } as const;
 
-/** Each member with `--deploys` serves it for itself, also without a quorum. */
+/** @internal Each member with `--deploys` serves it for itself, also without a quorum. */
 export const DISK_SERVICE = tableService("muster.disk", {
   from: "anyone",
   token: "direct-or-relayed",

@@ -82,7 +82,7 @@ const fields = object({
   user: name,
 });
 
-/** A command to run or to stop, or a tunnel to open. */
+/** @internal A command to run or to stop, or a tunnel to open. */
 export type ExecRequest = TypeOf<typeof fields>;
 
 /** What {@linkcode EXEC_SERVICE} takes and returns. The member that runs the command does too. */
@@ -96,7 +96,11 @@ export const EXEC_OPERATION: Operation<ExecRequest, ExecResult | TunnelResult> =
   reply: reply(),
 };
 
-/** The stream through which an operator runs a command. Any member that may vote passes it on. */
+/**
+ * The stream through which an operator runs a command. Any member that may vote passes it on.
+ *
+ * @internal
+ */
 export const EXEC_SERVICE = singleService("muster.exec", { from: "anyone", token: "direct" }, {
   ...EXEC_OPERATION,
   rights: [{ description: "`deploy`", needs: (request) => [needToDeploy(request)] }],

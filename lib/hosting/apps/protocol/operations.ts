@@ -378,14 +378,18 @@ export type AppRequest<Op extends AppOp = AppOp> = {
 /** The reply to an operation. */
 export type AppReply<Op extends AppOp = AppOp> = AppOperations[Op][1];
 
-/** The service through which operators deploy. Any member passes a request on to the master. */
+/**
+ * The service through which operators deploy. Any member passes a request on to the master.
+ *
+ * @internal
+ */
 export const APPLICATIONS = tableService(
   APPS_SERVICE,
   { from: "anyone", token: "direct" },
   APP_OPERATIONS,
 );
 
-/** A member's service that tries the proxy ports of an application's members. */
+/** @internal A member's service that tries the proxy ports of an application's members. */
 export const PORT_CHECK_SERVICE = singleService("muster.proxy-check", { from: "anyone" }, {
   request: unchecked<{ app: string }>(),
   reply: reply<{ problems: string[] }>(),
@@ -398,6 +402,8 @@ export const PORT_CHECK_SERVICE = singleService("muster.proxy-check", { from: "a
 /**
  * A member's service that tries the sandboxes of images, and throws if one fails. It returns
  * `false` if the member is not meant to run images.
+ *
+ * @internal
  */
 export const IMAGE_CHECK_SERVICE = singleService("muster.image-check", { from: "anyone" }, {
   request: unchecked(),

@@ -30,7 +30,7 @@ const mayDeploy = [{
   needs: (request: unknown) => [needToDeploy(request)],
 }];
 
-/** A client's streams of a release's files. */
+/** @internal A client's streams of a release's files. */
 export const FILES_SERVICE = tableService("muster.files", {
   from: "anyone",
   token: "direct-or-relayed",
@@ -50,6 +50,8 @@ export const FILES_SERVICE = tableService("muster.files", {
 /**
  * A member's stream of an application's files, which no program can call. With `holds`, it only
  * returns whether those files are all here.
+ *
+ * @internal
  */
 export const FILES_READ_SERVICE = singleService("muster.files-read", { from: "member" }, {
   request: openObject({ app }, { holds: files }),
@@ -84,7 +86,7 @@ const rights = [{
     needsOfAppRequest({ ...plan, op: "plan" }),
 }];
 
-/** The requests about the image of a deploy. Each streams {@linkcode PullProgress}. */
+/** @internal The requests about the image of a deploy. Each streams {@linkcode PullProgress}. */
 export const IMAGES_SERVICE = tableService("muster.images", { from: "anyone", token: "direct" }, {
   pull: { request, reply: reply<PullResult>(), rights },
   /** Looks the image up without downloading a layer. */

@@ -10,7 +10,7 @@ import { DESCRIBE_MS } from "./limits.ts";
 
 export { type StoredRound, UNWRITABLE } from "../data_services.ts";
 
-/** A holder's request for its lease. */
+/** @internal A holder's request for its lease. */
 export type HolderReport = RequestOf<typeof LEASE_SERVICE>;
 
 /** A round that is durable on a standby. */
@@ -19,7 +19,7 @@ export type ConfirmedRound = NonNullable<HolderReport["round"]>;
 /** A round that a standby has not confirmed. */
 export type RoundFailure = NonNullable<HolderReport["failure"]>;
 
-/** A request to a standby. */
+/** @internal A request to a standby. */
 export type StandbyRequest = RequestOf<typeof STANDBY_SERVICE>;
 
 const storedRound = object({ hasHeardHolder: boolean }, {

@@ -23,7 +23,7 @@ import { copiesOf, problemOf } from "./views.ts";
 export interface VolumePlan {
   /** The application's volumes from now on. */
   readonly volumes: VolumeRecords;
-  /** What members must have done before those are recorded. */
+  /** @internal What members must have done before those are recorded. */
   readonly requests: (readonly [NodeId, VolumeRequest])[];
   /** The members that can run `migrate`; absent if all can. */
   readonly migrateOn?: readonly NodeId[];

@@ -77,7 +77,7 @@ export class VolumeService {
     this.#users = users;
   }
 
-  /** Serves a request of a member that may vote. */
+  /** @internal Serves a request of a member that may vote. */
   async serve(request: VolumeRequest, call: ServedCall): Promise<VolumeReply> {
     const signal = AbortSignal.any([call.signal, this.#over.signal]);
     try {

@@ -22,7 +22,7 @@ export interface VolumeHost extends NamedMember, CopyHost {
   readonly previous?: readonly PreviousCopy[];
 }
 
-/** Sends a request to a member. */
+/** @internal Sends a request to a member. */
 export function askMember<Op extends VolumeRequest["op"]>(
   calls: MemberCalls,
   member: NodeId,

@@ -43,7 +43,7 @@ export class MemberJobs {
     this.#accepting = accepting;
   }
 
-  /** Runs a job, and streams its progress. */
+  /** @internal Runs a job, and streams its progress. */
   async serve(
     { access, ...job }: Job & { access: RepositoryAccess },
     { pipe }: ServedCall,

@@ -137,7 +137,7 @@ export const BACKUP_OPERATIONS = {
   }),
 };
 
-/** The service for backups, which only the members of a secured cluster have. */
+/** @internal The service for backups, which only the members of a secured cluster have. */
 export const BACKUPS_SERVICE = tableService(
   "muster.backups",
   { from: "anyone", token: "direct" },

@@ -100,7 +100,7 @@ const logRequest: Shape<LogRequest> = object({
   waitMs: integer(0, LOG_POLL_MS),
 });
 
-/** The service that reads one member's stored logs. */
+/** @internal The service that reads one member's stored logs. */
 export const LOGS_SERVICE = singleService("muster.logs", { from: "anyone" }, {
   request: logRequest,
   reply: reply<LogPage>(),

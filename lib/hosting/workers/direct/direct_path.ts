@@ -42,7 +42,7 @@ export class DirectPath {
     this.#programOf = programOf;
   }
 
-  /** A refused ticket is the reply `null`. */
+  /** @internal A refused ticket is the reply `null`. */
   answer(request: DirectRequest, context: ServedCall): Promise<Json> {
     if (request.op === "ticket") return this.#grant(request, context);
     const ticket = this.#tickets.get(request.key);

@@ -123,7 +123,7 @@ export class Programs implements OperatedPrograms {
     );
   }
 
-  /** Serves `muster.serving`. Throws `BAD_REQUEST` for an invalid request. */
+  /** @internal Serves `muster.serving`. Throws `BAD_REQUEST` for an invalid request. */
   answer(request: ServingRequest): Promise<ServingReply> {
     return answerServing(this, this.#host.logs, request);
   }

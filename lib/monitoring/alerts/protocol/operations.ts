@@ -144,7 +144,7 @@ export const ALERT_OPERATIONS = {
   }),
 };
 
-/** The service for alerts, which only the members of a secured cluster have. */
+/** @internal The service for alerts, which only the members of a secured cluster have. */
 export const ALERTS_SERVICE = tableService(
   "muster.alerts",
   { from: "anyone", token: "direct" },

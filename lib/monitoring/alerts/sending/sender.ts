@@ -14,7 +14,7 @@ import { storedChannels } from "./stored_channels.ts";
  * master. The other alerts if the member is a voter and cannot reach a majority.
  */
 export class Sender {
-  /** The watch for a lost majority. Other voters ask for its status. */
+  /** @internal The watch for a lost majority. Other voters ask for its status. */
   readonly majority: Pick<MajorityWatch, "status" | "tick">;
   readonly #dependencies: AlertsDependencies;
   readonly #stopped: AbortSignal;

@@ -70,7 +70,7 @@ export class Recorder {
     this.#schedule(false);
   }
 
-  /** Answers with the `steps` of a subject, or without one with the `marks`. */
+  /** @internal Answers with the `steps` of a subject, or without one with the `marks`. */
   async answer(
     range: Range,
     subject: string | undefined,
