@@ -165,7 +165,7 @@ const CLUSTER_WORDS: Partial<Readonly<Record<WordKind, Ask>>> = {
     // Waiting for a master would hold back the names of members, which `why` offers too.
     if (master === null || !members.some(({ tags }) => DEPLOYS_TAG in tags)) return [];
     const apps = await deployedApps({ client, timeoutMs: Math.ceil(timeoutMs / 2) });
-    return apps.flatMap(({ name, placement = [] }) =>
+    return apps.flatMap(({ name, placement }) =>
       placement.map(({ program, summary }) => ({ text: `${name}/${program}`, summary }))
     );
   },

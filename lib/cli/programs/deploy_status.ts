@@ -44,13 +44,11 @@ export function deployStatus(reports: Reports): DeployStatus {
   const backups = backupStatus(reports);
   if (list === undefined) return backups ? { backups } : {};
   const { apps, isolating: ids = [], drained } = list;
-  const problems = apps.flatMap(({ name, problems = [] }) =>
+  const problems = apps.flatMap(({ name, problems }) =>
     problems.map((problem) => ({ app: name, ...problem }))
   );
   const isolating = members.filter(({ id }) => ids.includes(id)).map(({ name }) => name).sort();
-  const risks = apps.flatMap(({ name: app, risks = [] }) =>
-    risks.map((risk) => ({ app, ...risk }))
-  );
+  const risks = apps.flatMap(({ name: app, risks }) => risks.map((risk) => ({ app, ...risk })));
   // A volume's `path` is `null` if the live release does not declare it.
   const replicated = apps.flatMap(({ volumes = [] }) => volumes)
     .flatMap(({ app, name, path, replication }) =>

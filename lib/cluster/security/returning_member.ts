@@ -57,7 +57,7 @@ export interface ReturningMember {
  */
 export async function presentCertificate(
   returning: ReturningMember,
-  { certificate, authorities = [], comingKey }: KeptSecurity,
+  { certificate, authorities, comingKey }: KeptSecurity,
 ): Promise<MemberCertificate> {
   const { cryptography, guard, keys, ports, token, members } = returning;
   const now = ports.clock.wallTime();

@@ -40,7 +40,7 @@ function warningsOf({ data, error }, { mayFail }) {
   }
   const warnings = [];
   // A program that runs nowhere has no risks, which must not read as safety.
-  const absent = (/** @type {AppView} */ { placement = [] }) =>
+  const absent = (/** @type {AppView} */ { placement }) =>
     placement.filter(({ wanted, missing }) => wanted > 0 && missing >= wanted);
   const down = apps.filter((app) =>
     app.isHeld || absent(app).some(({ unknown, starting }) => !unknown && !starting)
@@ -64,7 +64,7 @@ function warningsOf({ data, error }, { mayFail }) {
 }
 
 /** @param {AppView} app */
-function vitalMembers({ risks = [] }) {
+function vitalMembers({ risks }) {
   return risks.filter(({ effect }) => effect === "stops").map(({ member }) => member);
 }
 

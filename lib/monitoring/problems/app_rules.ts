@@ -73,7 +73,7 @@ export function appSubject({ name }: AppView): Subject {
  * master, which knows the earlier ones, to list the failures that still matter.
  */
 function* failedRollout(app: AppView): Iterable<Fault> {
-  const failures = app.problems?.filter(({ kind }) => kind === "rollout") ?? [];
+  const failures = app.problems.filter(({ kind }) => kind === "rollout");
   if (failures.length === 0) return;
   yield {
     code: "ROLLOUT_FAILED",
@@ -117,7 +117,7 @@ function* memberFaults(app: AppView, { programs }: ClusterContext): Iterable<Fau
 
 function* missingReplicas(app: AppView, context: ClusterContext): Iterable<Fault> {
   const { down } = context;
-  for (const count of app.placement ?? []) {
+  for (const count of app.placement) {
     const { program, mode, wanted, missing, unknown } = count;
     // `volume_rules.ts` reports the missing copies of a replicated volume.
     if (missing === 0 || mode === "copies") continue;
@@ -177,7 +177,7 @@ function placedOn({ members }: AppView, program: string): string[] {
 
 /** Reports the programs of other applications that this one uses, if they are down. */
 function* lostDependencies(app: AppView, context: ClusterContext): Iterable<Fault> {
-  const outages = (app.privatePorts ?? [])
+  const outages = app.privatePorts
     .filter(({ program }) => programSubject(program).app !== app.name)
     .flatMap(({ program }) => outageOf(program, context) ?? []);
   const [first] = outages;
@@ -258,13 +258,13 @@ function* certificateFaults({ name: app, certificates = [] }: AppView): Iterable
 
 function* adviceFor(app: AppView): Iterable<Fault> {
   const subject = appSubject(app);
-  for (const problem of app.problems ?? []) {
+  for (const problem of app.problems) {
     // `volume_rules.ts` reports the notes about volumes.
     if (problem.kind !== "note" || problem.volume !== undefined) continue;
     const message = `${app.name}: ${problem.message}`;
     yield { code: "APP_NOTE", subject, key: message, message, next: command("releases", app.name) };
   }
-  const risks = app.risks?.filter(({ effect }) => effect === "stops") ?? [];
+  const risks = app.risks.filter(({ effect }) => effect === "stops");
   const [first] = risks;
   if (first === undefined || app.members.length < 2) return;
   // A dead member makes others single points of failure, but its own problem already covers that.

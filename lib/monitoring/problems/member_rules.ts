@@ -61,7 +61,7 @@ export function downMembers(reports: Reports): Symptom[] {
 
 /** Advises removing a dead host from DNS, since browsers keep trying it while it is listed. */
 function dnsAdvice({ tags }: MemberView, { apps }: Reports): string | undefined {
-  const sites = apps.value?.apps.flatMap(({ sites = [] }) => sites) ?? [];
+  const sites = apps.value?.apps.flatMap(({ sites }) => sites) ?? [];
   const hosts = [...new Set(sites.flatMap(({ hosts }) => hosts))];
   if (hosts.length === 0 || !(DEPLOYS_TAG in tags)) return undefined;
   return `remove any DNS record of ${namesText(hosts)} that leads to it`;

@@ -40,7 +40,7 @@ export function* restartAdvice(app: AppView): Iterable<Omit<Symptom, "sources">>
       .map(({ member }) => member.name);
     if (members.length === 0) continue;
     const live = app.releases.find(({ number }) => number === app.live);
-    const program = app.placement?.find(({ mode }) => mode === "copies")?.program;
+    const program = app.placement.find(({ mode }) => mode === "copies")?.program;
     yield {
       code: "COPY_RESTART_REQUIRED",
       subject: volumeSubject(volume),
@@ -63,7 +63,7 @@ export function* volumeFaults(
   const unready = replication?.copies.filter(({ isReady }) => !isReady) ??
     volume.copies.filter(({ state }) => state === "away" || state === "missing");
   const members = unready.map(({ member }) => member.name);
-  const programFailureIds = (app.placement ?? []).filter(({ mode }) => mode === "copies")
+  const programFailureIds = app.placement.filter(({ mode }) => mode === "copies")
     .map(({ program }) => problemId("PROGRAM_FAILING", `${app.name}/${program}`));
   const lost = down.filter((name) => members.includes(name));
   const possibleCauses = [...downIds(lost), ...programFailureIds];

@@ -172,7 +172,7 @@ async function untilRunning(waiting: Waiting, apps: readonly string[]): Promise<
   }
 }
 
-function obstaclesOf({ name, problems = [], placement = [] }: AppView): string[] {
+function obstaclesOf({ name, problems, placement }: AppView): string[] {
   const named = problems.filter(({ kind }) => ["member", "placement", "volume"].includes(kind))
     .map(({ message }) => message);
   const missing = placement.filter(({ missing, members }) =>
@@ -183,7 +183,7 @@ function obstaclesOf({ name, problems = [], placement = [] }: AppView): string[]
 }
 
 /** Hooks and starts have their own time limits, after which the member reports a problem. */
-function isStarting({ members, placement = [] }: AppView): boolean {
+function isStarting({ members, placement }: AppView): boolean {
   const copies = placement.flatMap(({ members = [] }) => members);
   return members.some(({ id, state, problem }) => {
     const has = (wanted: string) => copies.some((each) => each.id === id && each.state === wanted);

@@ -94,14 +94,14 @@ export function failedMoves(
     const [owner, name] = program.split("/");
     const app = apps.find((each) => each.name === owner);
     if (app === undefined) return true;
-    const { mode, wanted = 1 } = app.placement?.find((each) => each.program === name) ?? {};
+    const { mode, wanted = 1 } = app.placement.find((each) => each.program === name) ?? {};
     // There is no outage if the program is stopped anyway, or has other replicas.
     const isHarmless = wanted === 0 || (mode === "replicas" && wanted > 1);
     return !isHarmless && outageOf(app, node) === undefined;
   });
 }
 
-function outageOf({ risks = [] }: AppView, node: string): string | undefined {
+function outageOf({ risks }: AppView, node: string): string | undefined {
   return risks.find(({ member, effect }) => member.id === node && effect === "stops")?.text;
 }
 

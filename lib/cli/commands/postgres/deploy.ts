@@ -111,7 +111,7 @@ function checkSameOptions(
 
 /** The port for a new server. */
 export function freePort(apps: readonly AppView[]): number {
-  const taken = apps.flatMap(({ privatePorts = [] }) => privatePorts.map(({ port }) => port));
+  const taken = apps.flatMap(({ privatePorts }) => privatePorts.map(({ port }) => port));
   let port = FIRST_PORT;
   while (taken.some((other) => Math.abs(other - port) < PORT_SPAN)) port += PORT_STEP;
   return port;

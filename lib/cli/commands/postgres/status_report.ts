@@ -37,7 +37,7 @@ export function gatherStatus(
   if (servers.length === 0) return Promise.resolve([]);
   const backups = backupStatus(client, timeoutMs);
   return Promise.all(servers.map(async (server) => {
-    const { view: { name, problems = [] }, port, replication: { wanted, copies } } = server;
+    const { view: { name, problems }, port, replication: { wanted, copies } } = server;
     const measured = await usageOf(client, server, timeoutMs);
     const archived = archiveIn(await backups, name);
     return {

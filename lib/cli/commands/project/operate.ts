@@ -80,7 +80,7 @@ function maySkip(op: Operation, error: unknown): boolean {
 }
 
 /** The programs that run all the time, each after those in its `after`. */
-function supervisedPrograms({ name, placement = [] }: AppView): string[] {
+function supervisedPrograms({ name, placement }: AppView): string[] {
   return placement.filter(({ mode }) => mode !== "cron").map(({ program }) => `${name}/${program}`);
 }
 

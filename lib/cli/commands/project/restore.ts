@@ -58,7 +58,7 @@ async function restore(run: ProjectRun, choice: RunChoice): Promise<string> {
   const done = continued?.done ?? [];
   const wanted = continued && choice.at === undefined ? { id: continued.backup } : choice;
   const plan = await planRestore(run, wanted, done);
-  const { id: backup = "", startedAt } = plan.backup;
+  const { id: backup, startedAt } = plan.backup;
   // A repeated `--at 3h` may mean another backup by now, so only `--backup` starts over.
   if (continued && continued.backup !== backup) {
     const reason = `The restore of ${project} is unfinished, and --at selects another backup. ` +

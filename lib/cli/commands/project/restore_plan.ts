@@ -76,7 +76,7 @@ export async function planRestore(
 /** Names what the project uses without owning it, such as a server from `muster postgres link`. */
 function outsideWarnings({ apps }: ProjectRun): string[] {
   const isOwn = (program: string) => apps.some(({ name }) => program.startsWith(`${name}/`));
-  return apps.flatMap(({ name, privatePorts = [] }) =>
+  return apps.flatMap(({ name, privatePorts }) =>
     privatePorts.filter(({ program }) => !isOwn(program)).map(({ program }) =>
       `${name} uses ${program}, which is outside the project and is not restored`
     )

@@ -68,7 +68,7 @@ function lastDeployOf({ project, view, apps }: ProjectRun): ChangedApp[] {
 }
 
 /** Whether all its programs run once in a deploy, and so not in a rollback. */
-function isJob({ once, placement = [] }: AppView): boolean {
+function isJob({ once, placement }: AppView): boolean {
   return once !== undefined && placement.length === 0;
 }
 

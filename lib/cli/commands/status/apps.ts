@@ -43,7 +43,7 @@ export function databaseListing(reports: Reports, found: ProblemList): Listing {
  * The hosts whose failure would stop all or part of an application until they return. A cluster's
  * first host is left out, since `oneHostLines` says that once for all applications.
  */
-export function essentialHosts({ risks = [], awaitsHosts }: AppView, { view }: Reports): string[] {
+export function essentialHosts({ risks, awaitsHosts }: AppView, { view }: Reports): string[] {
   if (awaitsHosts) return [];
   // During a failover, the risks still name the host that has failed.
   const down = view.members.filter(({ state }) => state === "dead" || state === "left")
@@ -64,7 +64,7 @@ function stateOf(app: AppView, { problems, missing }: ProblemList): State {
 
 /** What an operator is doing, or has done, to an application. `held` is paused after a restore. */
 function activityOf(
-  { isHeld, isPaused, rollout, maintenance, placement = [] }: AppView,
+  { isHeld, isPaused, rollout, maintenance, placement }: AppView,
 ): string | undefined {
   if (isHeld) return "held";
   if (isPaused) return "paused";
@@ -77,7 +77,7 @@ function activityOf(
 }
 
 /** The replicas of all programs together, like `5 of 6`. */
-function runningText({ placement = [] }: AppView): string {
+function runningText({ placement }: AppView): string {
   const wanted = placement.reduce((sum, program) => sum + program.wanted, 0);
   const missing = placement.reduce((sum, program) => sum + program.missing, 0);
   const unknown = placement.reduce((sum, program) => sum + (program.unknown ?? 0), 0);

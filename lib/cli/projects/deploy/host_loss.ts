@@ -77,10 +77,10 @@ function ownLosses(service: ConvertedService, plan: ProjectPlan): Loss[] {
     return [{ name: service.name, effect: server?.canFailOver ? "pauses" : "stops" }];
   }
   const { release, file } = app;
-  if (release.plan.hostLoss?.idle?.includes(`${app.name}/${service.program}`)) {
+  if (release.plan.hostLoss.idle?.includes(`${app.name}/${service.program}`)) {
     return [{ name: service.name, effect: "idle" }];
   }
-  return (release.plan.hostLoss?.risks ?? [])
+  return release.plan.hostLoss.risks
     .filter(({ programs }) => programs.includes(service.program))
     .map(({ effect }) => ({
       name: service.name,
@@ -90,7 +90,7 @@ function ownLosses(service: ConvertedService, plan: ProjectPlan): Loss[] {
 
 /** Risks from other projects only: inside one, the master just guesses what a service needs. */
 function outsideLosses(service: ConvertedService, plan: ProjectPlan): Loss[] {
-  return (appOf(service, plan)?.release.plan.hostLoss?.risks ?? [])
+  return (appOf(service, plan)?.release.plan.hostLoss.risks ?? [])
     .flatMap(({ effect, uses }) => uses.map((name) => ({ name, effect })))
     .filter(({ name }) => !isInProject(name.split("/")[0] ?? "", plan));
 }

@@ -153,7 +153,7 @@ async function withChecks(
 async function canFailOver(
   { session }: Deployment,
   { service: { server: app, on } }: ConvertedServer,
-  { hosts = [] }: ProjectView,
+  { hosts }: ProjectView,
   isLive: boolean,
 ): Promise<boolean> {
   const shown = isLive

@@ -27,7 +27,7 @@ export function placementCard(app, { program, summary, missing, on, members = []
 
 /** @param {readonly AppView[]} apps With one member, everything depends on it: there is no card. */
 export function risksCard(apps) {
-  const rows = apps.flatMap(({ name, risks = [] }) => risks.map((risk) => ({ name, ...risk })))
+  const rows = apps.flatMap(({ name, risks }) => risks.map((risk) => ({ name, ...risk })))
     .sort((a, b) => b.effect.localeCompare(a.effect) || a.member.name.localeCompare(b.member.name));
   return rows.length > 0 && members().length > 1 && card(
     "If a member fails",
@@ -42,7 +42,7 @@ export function risksCard(apps) {
 }
 
 /** @param {AppView} app */
-export function privatePortsCard({ name, privatePorts = [] }) {
+export function privatePortsCard({ name, privatePorts }) {
   const rows = privatePorts.map((each) => ({ ...each, owner: each.program.split("/")[0] ?? "" }));
   return rows.length > 0 && card(
     "Private ports",

@@ -11,7 +11,7 @@ import { members } from "../store.js";
  * @param {AppView} app Without a web program, there is no card.
  * @param {readonly MemberProgram[]} programs
  */
-export function urlsCard({ name, sites = [] }, programs) {
+export function urlsCard({ name, sites }, programs) {
   const rows = sites.flatMap((site) => {
     const program = `${name}/${site.program}`;
     const local = programs.filter((each) => each.program === program && each.http);

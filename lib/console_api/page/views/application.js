@@ -84,7 +84,7 @@ function Summary({ app, problems }) {
   const workers = programs.flatMap((program) => program.workers);
   const attention = problems.length > 0 && card("Needs attention", null, problemList(problems));
   // With only `once` programs, nothing is meant to be running.
-  if (app.once && app.placement?.length === 0) {
+  if (app.once && app.placement.length === 0) {
     return [attention, onceCard(app), h(ErrorLines, { app: app.name }), namesCard(app)];
   }
   return [

@@ -50,7 +50,7 @@ function copiesOf({ volumes }) {
 
 /** @param {{ server: AppView }} props */
 function Server({ server }) {
-  const { name, problems = [] } = server;
+  const { name, problems } = server;
   const copies = copiesOf(server) ?? [];
   const primary = copies.find(({ role }) => role === "primary");
   const path = primary !== undefined && url`call/muster.database-usage?node=${primary.member.id}`;

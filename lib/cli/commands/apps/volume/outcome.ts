@@ -85,7 +85,7 @@ async function finishCopies(run: VolumeRun, list: VolumeList, view: VolumeView):
 
 /** Says so if an operator has stopped a replicated program on all its members. */
 async function stopSteps(session: AppSession, app: string): Promise<string[]> {
-  const { placement = [] } = await session.ask({ op: "show", app }, ROLLOUT_OUTAGE_MS);
+  const { placement } = await session.ask({ op: "show", app }, ROLLOUT_OUTAGE_MS);
   return placement.filter(({ mode, members = [] }) =>
     mode === "copies" && members.some(({ state }) => state === "stopped") &&
     members.every(({ state }) => state === "stopped" || state === null)

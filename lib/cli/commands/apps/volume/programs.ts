@@ -67,7 +67,7 @@ export async function awaitPrograms(
     const programs = await withClient(args, context, askHolder, { wholeMs: APP_REQUEST_MS })
       .then(({ programs }) => programs, () => []);
     const obstacle = obstacleOn(holder, view, programs);
-    const hasCopies = view.placement?.some(({ mode }) => mode === "copies");
+    const hasCopies = view.placement.some(({ mode }) => mode === "copies");
     const limitMs = hasCopies ? NO_PRIMARY_MS : START_STALL_MS;
     if (obstacle === undefined || stalledMs >= limitMs) return obstacle?.reason;
     if (clock.now() >= endAt) return `${obstacle.reason}, and --timeout has expired`;
@@ -80,7 +80,7 @@ export async function awaitPrograms(
 /** Why the application is not up on `holder`, the member with its volume; `undefined` if it is. */
 function obstacleOn(
   holder: NodeId | undefined,
-  { name: app, members, placement = [] }: AppView,
+  { name: app, members, placement }: AppView,
   programs: readonly MemberProgram[],
 ): Obstacle | undefined {
   const { state = "away", problem } = members.find(({ id }) => id === holder) ?? {};
@@ -90,7 +90,7 @@ function obstacleOn(
     const isStarting = state === "behind" && problem === undefined;
     return { reason: problem ?? `that member is ${state}`, isStarting };
   }
-  const pending = placement.flatMap(({ program, mode, minHealthyMs = 0 }): Obstacle | [] => {
+  const pending = placement.flatMap(({ program, mode, minHealthyMs }): Obstacle | [] => {
     const instances = programs.filter((each) => each.program === `${app}/${program}`);
     const unstopped = instances.filter(({ state }) => state !== "stopped");
     if (mode === "cron" || (instances.length > 0 && unstopped.length === 0)) return [];
