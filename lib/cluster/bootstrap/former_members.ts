@@ -90,7 +90,7 @@ export class FormerMembers implements JoinAnswerSection {
     if (removed) return this.#noteRemoved(id);
     if (this.#removed.has(id)) return this.#membership.step({ type: "remove", node: id });
     // A node without a data directory never counts as absent, since it returns with a new id.
-    if (isLive(state) || keepsNothing(tags) === true) this.#absent.delete(id);
+    if (isLive(state) || keepsNothing(tags)) this.#absent.delete(id);
     else setNewest(this.#absent, id, { id, name, address }, ABSENT_MEMBERS);
   }
 

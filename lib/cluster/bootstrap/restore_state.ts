@@ -18,7 +18,7 @@ import { checkRegainable, regainedTerm } from "./regain.ts";
 
 /** The contents of a backup. */
 export interface BackedUpState {
-  /** The term at the time of the backup. Older backups lack it. */
+  /** The term at the time of the backup. A backup of a cluster on etcd has none. */
   readonly term: unknown;
   /** The chunks of its snapshot, in order. */
   readonly chunks: readonly Json[];

@@ -38,7 +38,7 @@ export interface Candidate extends AutopilotMember {
  */
 export function candidate(member: Member, mayVote: boolean, isLeftBelieved = true): Candidate {
   const { id, state, since, tags, isUndialable, isOutOfReach } = member;
-  const memory = keepsNothing(tags);
+  const memory = !hasFolder(tags);
   const known = { id, since, memory, isUndialable, isApart: isUndialable || isOutOfReach };
   if (!isLive(state)) {
     const hasLeft = state === "left" && (isLeftBelieved || !mayVote);
@@ -157,8 +157,7 @@ export class AutopilotRunner {
     const { voters } = this.#raft.status().config;
     return this.#membership.members().map((member) => {
       // A voter that leaves permanently gives up its vote first, so this one has only stopped.
-      const mayReturn = voters.includes(member.id) && keepsNothing(member.tags) === false &&
-        !member.removed;
+      const mayReturn = voters.includes(member.id) && hasFolder(member.tags) && !member.removed;
       return candidate(member, mayVote(member.id), isLeftBelieved && !mayReturn);
     });
   }
@@ -189,10 +188,7 @@ export class AutopilotRunner {
   }
 }
 
-/**
- * The tag that says whether a member has a data directory. It is a tag because older members
- * forward tags but drop unknown record fields.
- */
+/** The tag that says whether a member has a data directory. */
 const FOLDER_TAG = `${RESERVED_TAG_PREFIX}folder`;
 
 /** Adds the data directory tag to a member's tags. */
@@ -203,10 +199,13 @@ export function withFolderTag(
   return { ...tags, [FOLDER_TAG]: isDurable ? "yes" : "no" };
 }
 
-/** Whether a member has no data directory; `undefined` for versions that do not report it. */
-export function keepsNothing(tags: Readonly<Record<string, string>>): boolean | undefined {
-  const said = tags[FOLDER_TAG];
-  return said === undefined ? undefined : said !== "yes";
+function hasFolder(tags: Readonly<Record<string, string>>): boolean {
+  return tags[FOLDER_TAG] === "yes";
+}
+
+/** Whether a member says that it has no data directory. */
+export function keepsNothing(tags: Readonly<Record<string, string>>): boolean {
+  return tags[FOLDER_TAG] === "no";
 }
 
 /** A member's tags without the internal ones that users need not see. */

@@ -32,8 +32,8 @@ export interface FoundedSecurity {
   readonly admin: Token;
   /** A voter token for one use, within an hour. */
   readonly voter: Token;
-  /** Absent in the data of earlier versions, some of which kept tokens after delivering them. */
-  readonly isUndelivered?: true;
+  /** Whether it is certain that nobody has received the tokens yet. */
+  readonly isUndelivered: boolean;
 }
 
 /** A backup's valid custom roles, as far as they fit the limits. */

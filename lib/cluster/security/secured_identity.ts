@@ -8,7 +8,7 @@ import {
   type NodeId,
   type Sendable,
 } from "../../base/core/mod.ts";
-import { withKeptLists } from "../../base/migrations/security/mod.ts";
+import { upgradeCredentials } from "../../base/migrations/security/mod.ts";
 import type { AuthorityKeys } from "./authority_keys.ts";
 import type { Cryptography } from "./cryptography.ts";
 import type { FoundedSecurity } from "./found_security.ts";
@@ -161,5 +161,5 @@ export type KeptSecurity = {
 export function readKeptSecurity(identity: Json | undefined): KeptSecurity | undefined {
   const kept = isJsonObject(identity) ? identity["certified"] : undefined;
   if (!isJsonObject(kept) || !isJsonObject(kept["certificate"])) return undefined;
-  return withKeptLists(kept) as KeptSecurity;
+  return upgradeCredentials(kept) as KeptSecurity;
 }

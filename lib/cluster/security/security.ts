@@ -411,14 +411,14 @@ export class Security implements Part {
       case "ca-status":
         return this.#rotation.view();
       case "ca-rotate": {
-        const { overMs, isStolen = false, principal } = request;
+        const { overMs, isStolen = false, principal = null } = request;
         const cluster = this.#below.membership.cluster as ClusterId;
         const begun = await this.#rotation.begin(cluster, isInteger(overMs) ? overMs : 0, isStolen);
         if (isStolen) return { ...begun, ...this.#sealed.exposed() };
         return { ...begun, ...await this.#tokens.revokeOnHosts(principal) };
       }
       case "remove": {
-        const { node, principal } = request;
+        const { node, principal = null } = request;
         // The tokens go first, because the removal deletes the record that leads to some of them.
         const tokens = await this.#tokens.revokeOnHosts(principal, node);
         const now = this.#wallTime();

@@ -143,7 +143,7 @@ export class TokenAdmin {
    *
    * @param principal who asked, and must keep access.
    */
-  async revokeOnHosts(principal: string | null | undefined, node?: NodeId): Promise<HostTokens> {
+  async revokeOnHosts(principal: string | null, node?: NodeId): Promise<HostTokens> {
     const table = await this.#table.read();
     const exposed = node === undefined
       ? [...table.tokens.values()].filter((token) => isOrphaned(table, token))

@@ -134,7 +134,7 @@ export class ClusterVersion implements Part {
     const members = this.#membership.members();
     const replaced = supersededOf(members);
     const older = members.filter(({ id, state, tags, removed }) => {
-      const mayReturn = !removed && !replaced.has(id) && keepsNothing(tags) !== true;
+      const mayReturn = !removed && !replaced.has(id) && !keepsNothing(tags);
       return (isLive(state) || mayReturn) && versionIn(tags) < CLUSTER_VERSION;
     });
     const { voters, learners } = this.#consensus.view;

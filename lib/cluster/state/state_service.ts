@@ -4,7 +4,6 @@ import {
   type Json,
   type JsonObject,
   onAbort,
-  otherMaster,
   type Random,
   randomId,
   type Sendable,
@@ -23,7 +22,7 @@ import {
   type WatchRequest,
 } from "./access/mod.ts";
 import { ReplyPacer } from "./reply_pacer.ts";
-import { namingOlder, olderLeader } from "./state_errors.ts";
+import { namingOlder } from "./state_errors.ts";
 import type { StateReplica } from "./state_replica.ts";
 import {
   type Command,
@@ -61,29 +60,12 @@ export class StateService {
 
   /** Serves another member's request like `answer`, or throws `BAD_REQUEST`. */
   async serve(body: Json, context: Pick<CallContext, "signal">): Promise<Sendable> {
-    const request = parseStateRequest(body, STATE_SERVICE);
-    const newer = this.#newerIn(request);
-    if (newer !== undefined) this.#refuseNewer(newer);
-    return await this.answer(request, context.signal);
+    return await this.answer(parseStateRequest(body, STATE_SERVICE), context.signal);
   }
 
-  /** Whether this version supports all the commands in the request. */
+  /** Whether this node knows all the commands in the request. */
   knows(request: StateRequest): boolean {
-    return this.#newerIn(request) === undefined;
-  }
-
-  #newerIn(request: StateRequest): Command | undefined {
-    return commandsOf(request).find(({ type }) => this.#registry.find(type) === undefined);
-  }
-
-  /**
-   * Members forward only commands that they know, so this node is older than the sender. The error
-   * is retryable, since the leader may be replaced or upgraded.
-   */
-  #refuseNewer({ type }: Command): never {
-    const { raft, leader } = this.#consensus;
-    if (!raft.isLeader || leader === undefined) throw otherMaster(leader);
-    throw olderLeader(this.#consensus.nameOf(leader), String(type).slice(0, 64));
+    return commandsOf(request).every(({ type }) => this.#registry.find(type) !== undefined);
   }
 
   /**

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { withKeptLists } from "../../../lib/base/migrations/security/mod.ts";
+import { upgradeCredentials } from "../../../lib/base/migrations/security/mod.ts";
 import { COMMAND_FAULTS } from "../../../lib/cluster/security/security_commands.ts";
 
 Deno.test("a logged role with a later action is accepted only with the master's mark", () => {
@@ -14,7 +14,17 @@ Deno.test("a logged role with a later action is accepted only with the master's 
 });
 
 Deno.test("stored credentials get the lists that they lack", () => {
-  assertEquals(withKeptLists({ sealKeys: [] }), { sealKeys: [], authorities: [], removed: [] });
+  assertEquals(upgradeCredentials({ sealKeys: [] }), {
+    sealKeys: [],
+    authorities: [],
+    removed: [],
+  });
   const whole = { authorities: [{ pin: "a" }], removed: ["eve"] };
-  assertEquals(withKeptLists(whole), whole);
+  assertEquals(upgradeCredentials(whole), whole);
+});
+
+Deno.test("a founder's stored tokens are due only if they are marked as undelivered", () => {
+  const foundingIn = (founding: object) => upgradeCredentials({ founding })["founding"];
+  assertEquals(foundingIn({ admin: "a" }), { admin: "a", isUndelivered: false });
+  assertEquals(foundingIn({ isUndelivered: true }), { isUndelivered: true });
 });

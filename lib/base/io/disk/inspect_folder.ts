@@ -85,8 +85,8 @@ function checkFinished(folder: string): void {
 }
 
 /**
- * Describes any loss in a directory whose record is missing or predates records. Only the database
- * can then reveal a missing WAL.
+ * Describes any loss in a directory whose record is missing. Only the database can then
+ * reveal a missing WAL.
  */
 function findLossWithoutRecord(
   isMade: boolean,

@@ -13,7 +13,7 @@
  * | power loss tore the last write                 | starts without that unacknowledged write     |
  * | a file is missing, empty, truncated or foreign | refused, based on the record                 |
  * | a byte changed in the database or WAL          | refused by checksum; in the last write, by the record, unless power failed before that was durable |
- * | the record is missing                          | treated as an earlier version's directory; refused if the WAL is also missing or the database is empty; a truncated WAL goes undetected |
+ * | the record is missing                          | starts, as after an operator removed a corrupt one; refused if the WAL is also missing or the database is empty; a truncated WAL goes undetected |
  * | the record is corrupt                          | refused                                      |
  * | the whole directory is an older copy           | starts: only the cluster can detect it       |
  *

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { JsonObject, NodeId } from "../../core/mod.ts";
+import { isJsonObject, type JsonObject, type NodeId } from "../../core/mod.ts";
 
 /** The actions that 0.1.0 accepts as it applies a role. */
 const FIRST_ACTIONS: readonly string[] = [
@@ -35,7 +35,17 @@ export function hostOfFirstTokens(
   return [...members].find(({ token }) => token === undefined)?.node;
 }
 
-/** Adds the lists of CAs and of removed members to stored credentials that lack them. */
-export function withKeptLists(kept: JsonObject): JsonObject {
-  return { authorities: [], removed: [], ...kept };
+/**
+ * A member's stored credentials in today's form. The first ones lacked the lists of CAs and of
+ * removed members. A founder without `isUndelivered` may have kept its first tokens after it had
+ * delivered them.
+ */
+export function upgradeCredentials(kept: JsonObject): JsonObject {
+  const { founding } = kept;
+  return {
+    authorities: [],
+    removed: [],
+    ...kept,
+    ...isJsonObject(founding) && { founding: { isUndelivered: false, ...founding } },
+  };
 }

@@ -17,11 +17,8 @@ export interface AutopilotMember {
   state: "alive" | "leaving" | "dead" | "left";
   /** When it entered that state. */
   since: Millis;
-  /**
-   * Whether it has no data directory. `undefined` for older versions that do not report it: they
-   * are treated as in-memory, which matches how those versions handle voters.
-   */
-  memory?: boolean | undefined;
+  /** Whether it has no data directory. */
+  memory: boolean;
 }
 
 /** The autopilot's delays. */
@@ -173,7 +170,7 @@ class View {
     for (const node of [...config.voters, ...config.learners]) {
       const member = this.#members.get(node);
       if (member === undefined) continue;
-      const { memory = true } = member;
+      const { memory } = member;
       if (memory === hasFolder(config, node)) return { type: "mark", node, memory };
     }
     return undefined;

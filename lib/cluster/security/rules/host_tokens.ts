@@ -63,19 +63,19 @@ export function isOrphaned(table: TokenHolders, token: TokenRecord): boolean {
  *
  * @param exposed the tokens on removed hosts.
  * @param caller the ID of the token that the operator is using; `null` if the request is a
- *   member's own; `undefined` if the request does not say.
+ *   member's own.
  */
 export function planRevocations(
   table: TokenHolders,
   exposed: readonly TokenRecord[],
-  caller: string | null | undefined,
+  caller: string | null,
   now: Millis,
 ): Revocations {
   const remainingAdmins = [...table.tokens.values()]
     .filter((token) => isPermanentAdmin(token) && !exposed.includes(token));
   const mayRevoke = (token: TokenRecord): boolean => {
     if (kindOf(token.id) === "voter") return true;
-    if (caller === undefined || token.id === caller) return false;
+    if (token.id === caller) return false;
     // Other machines may need a token without a known host, such as one that they pass to `--join`
     // at every start.
     if (hostOf(table, token) === undefined) return false;

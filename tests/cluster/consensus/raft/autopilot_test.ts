@@ -274,15 +274,9 @@ const SITUATIONS: Situation[] = [
     step: { type: "mark", node: "n3", memory: true },
   },
   {
-    says: "who does not say whether it has a folder is no folder to count on",
+    says: "of two folders and one without, that one goes when it is dead",
     voters: "n1 n2 n3",
-    members: { n1: "a", n2: "a?", n3: "a" },
-    step: { type: "mark", node: "n2", memory: true },
-  },
-  {
-    says: "and goes when it is dead",
-    voters: "n1 n2 n3",
-    members: { n1: "a", n2: "a", n3: "dm?" },
+    members: { n1: "a", n2: "a", n3: "dm" },
     step: { type: "remove", node: "n3" },
   },
   {

@@ -13,7 +13,7 @@ export const NOW = 100_000;
 /**
  * What membership says of members: `a` alive, `s` alive and silent, `d` dead, `x` dead just now,
  * `l` leaving, `g` gone (it left), `y` alive just now, `u` answering though nobody can dial it.
- * With an `m` behind it, it keeps nothing; with a `?` it does not say.
+ * With an `m` behind it, it keeps nothing.
  */
 export function membersOf(states: Record<string, string>): AutopilotMember[] {
   return Object.entries(states).map(([id, [letter = "", ...marks]]) => ({
@@ -26,7 +26,7 @@ export function membersOf(states: Record<string, string>): AutopilotMember[] {
       ? "left"
       : "alive",
     since: "xyl".includes(letter) ? 99_500 : 0,
-    memory: marks.includes("?") ? undefined : marks.length > 0,
+    memory: marks.length > 0,
   }));
 }
 

@@ -50,11 +50,10 @@ Deno.test("the cluster's first token is not revoked if its founder may have rejo
 
 Deno.test("a removed machine's token is kept only if revoking it could lock an admin out", () => {
   // `other` is the only other token. `caller` is the ID of the token that requests the removal:
-  // `null` if a member asks for itself, and `undefined` if it is unknown.
-  const kept = (other: TokenRecord, caller: string | null | undefined) =>
+  // `null` if a member asks for itself.
+  const kept = (other: TokenRecord, caller: string | null) =>
     planRevocations(tableOf([MACHINE, other]), [MACHINE], caller, 0).kept;
   assertEquals(kept(OWN, null), []);
-  assertEquals(kept(OWN, undefined), [MACHINE]);
   assertEquals(kept(OWN, MACHINE.id), [MACHINE]);
   assertEquals(kept({ ...OWN, expiresAt: 1 }, OWN.id), [MACHINE]);
   assertEquals(kept({ ...OWN, roles: ["operator"] }, OWN.id), [MACHINE]);
