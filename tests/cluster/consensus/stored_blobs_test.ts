@@ -137,7 +137,7 @@ Deno.test("a snapshot without its blobs is not installed", async () => {
   let wasSentWhole = false;
   const sent = await leader.sendTo(follower, (body) => {
     wasSentWhole = body["last"] === true;
-    if (isBlobRequest(body)) throw new ClusterError("BAD_REQUEST", "as older versions answer");
+    if (isBlobRequest(body)) throw new ClusterError("BAD_REQUEST", "no blobs");
   });
   assert(wasSentWhole);
   assertEquals([sent?.type, follower.store.latestSnapshot()], ["snapshot-failed", undefined]);

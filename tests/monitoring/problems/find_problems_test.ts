@@ -43,7 +43,15 @@ function reportsOf(scenario: Scenario): Reports {
   const members = Object.entries({ ada: "alive", bob }).filter(([, state]) => state !== "forgotten")
     .map(([name, state]) => ({ id: name, name, state, tags: { [DEPLOYS_TAG]: "true" } }));
   const samples = Map.groupBy(readMemberMetrics(scenario).samples, ({ name }) => name);
-  const apps = scenario.apps?.map((app) => ({ name: "shop", live: 1, members: [], ...app })) ?? [];
+  const lists = {
+    members: [],
+    placement: [],
+    risks: [],
+    privatePorts: [],
+    sites: [],
+    problems: [],
+  };
+  const apps = scenario.apps?.map((app) => ({ name: "shop", live: 1, ...lists, ...app })) ?? [];
   return {
     time: NOW,
     view: { master, members },

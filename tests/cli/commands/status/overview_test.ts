@@ -12,7 +12,8 @@ const HOSTS = ["ada", "bob", "eve"];
 
 function app(name: string, fields: object = {}): object {
   const placement = [{ program: "web", mode: "replicas", wanted: 3, missing: 0 }];
-  return { name, live: 4, releases: [], members: [], risks: [], placement, ...fields };
+  const lists = { releases: [], members: [], risks: [], privatePorts: [], sites: [], problems: [] };
+  return { name, live: 4, ...lists, placement, ...fields };
 }
 
 const COPIES = HOSTS.map((name) => ({
