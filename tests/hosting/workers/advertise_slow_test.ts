@@ -1,12 +1,9 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { SERVICES_PER_NODE } from "../../../lib/base/core/mod.ts";
 import { ServiceLists } from "../../../lib/cluster/membership/service_lists.ts";
-import { connect, type Json, type Node } from "../../../lib/mod.ts";
+import type { Json, Node } from "../../../lib/mod.ts";
 import { eventually } from "../../support/eventually.ts";
 import { failureOf, LocalCluster } from "../../support/local_cluster.ts";
-import { until } from "../../support/polling.ts";
-import { ProcessCluster } from "../../support/process_cluster.ts";
-import { HAS_RELEASES, mainOf } from "../../support/release.ts";
 import { foundSecured } from "../../clients/secured_node.ts";
 
 const WORKER = new URL("./advertising_worker.ts", import.meta.url).pathname;
@@ -147,24 +144,4 @@ Deno.test("one worker serves any of its 1,000 services in a transaction", async 
     const pid = await tx.call("service-999");
     assertEquals([typeof pid, await tx.call("service-500")], ["number", pid]);
   });
-});
-
-Deno.test({
-  name: "a 0.2.0 member calls the oldest services, and passes on the version of the list",
-  ignore: !HAS_RELEASES,
-}, async () => {
-  await using released = new ProcessCluster(await mainOf("a27030e0"));
-  await using cluster = new LocalCluster();
-  const old = await released.start("old");
-  const node = await cluster.join(old.address, { name: "many" });
-  for (let at = 0; at < 1_000; at++) node.handle(`s${at}`, () => at);
-  const other = await cluster.join(old.address);
-  await until(() => servicesOf(node, other).length === 1_000);
-  await using viaOld = await connect(old.address);
-  await until(async () => await viaOld.call("s63").catch(() => null) === 63);
-  assertEquals((await failureOf(viaOld.call("s64"))).code, "UNKNOWN_SERVICE");
-  assertEquals([await viaOld.call("s999", null, { node: "many" }), await other.call("s999")], [
-    999,
-    999,
-  ]);
 });

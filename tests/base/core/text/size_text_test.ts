@@ -16,7 +16,7 @@ Deno.test("every spelling of a unit is the same power of 1,024", () => {
   }
 });
 
-Deno.test("a deploy sends maxMemory in a form that version 0.4.0 reads", () => {
+Deno.test("a release holds maxMemory as bytes, unless its unit is plain", () => {
   const sizes = [["1GiB", 2 ** 30], ["1024 MB", 2 ** 30], ["1gb", "1gb"], [2 ** 30, 2 ** 30]];
   for (const [maxMemory, sent] of sizes) {
     const application = readApplication({

@@ -6,7 +6,11 @@ import { statusText } from "../../../../lib/cli/commands/postgres/status_text.ts
 import { paletteFor } from "../../../../lib/cli/terminal/mod.ts";
 
 const PRIMARY = { number: 1, member: { id: "a", name: "ada" }, role: "primary", isReady: true };
-const SERVER = { view: { name: "db" }, port: 15_432, replication: { copies: [PRIMARY] } };
+const SERVER = {
+  view: { name: "db", problems: [] },
+  port: 15_432,
+  replication: { copies: [PRIMARY] },
+};
 
 /** The status, given the replies of the primary's member and of the backups. */
 async function textOf(usage: Json | ClusterError, backups: Json | ClusterError): Promise<string> {

@@ -14,6 +14,7 @@ const STOPPED_SERVER = {
   live: 1,
   releases: [{ number: 1, kind: "postgres" }],
   members: [],
+  placement: [],
   privatePorts: [{ program: "pg-shop-db/postgres", port: 15_432 }],
   volumes: [{ name: "data", replication: { copies: [{ role: "stopped" }] } }],
 };

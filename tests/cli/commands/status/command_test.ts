@@ -65,12 +65,13 @@ Deno.test("status --cluster --json says of each member what it is, and null for 
 Deno.test("status reports backups beside its table, and claims none only if it knows", async () => {
   const members = membersAnswer({ ada: "alive" }) as { members: object[] };
   Object.assign(members.members[0]!, { tags: { [DEPLOYS_TAG]: "true" } });
+  const lists = { members: [], placement: [], risks: [], privatePorts: [], sites: [] };
   const cluster = (backups?: object, live: number | null = 1) =>
     answering({
       members,
       status: backups ? { security: {} } : {},
       "muster.metrics": { body: {} },
-      "muster.apps": { body: { apps: [{ name: "shop", live, members: [], problems: [] }] } },
+      "muster.apps": { body: { apps: [{ name: "shop", live, ...lists, problems: [] }] } },
       "muster.alerts-report": { body: { channels: [{ name: "team" }], since: {}, silences: [] } },
       ...backups && { "muster.backups": backups },
     });
