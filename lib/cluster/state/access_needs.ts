@@ -2,7 +2,6 @@ import type { Need, Rights } from "../../base/core/mod.ts";
 import {
   askEngine,
   type AskOptions,
-  commandsOf,
   type ListRequest,
   type StateEngine,
   type StateRequest,
@@ -21,33 +20,12 @@ import {
 const SYSTEM_PREFIX = "$";
 
 /**
- * The rights that a request needs in a secured cluster: to read or write every key and prefix that
+ * The rights that a command needs in a secured cluster: to read or write every key and prefix that
  * it names.
  *
  * @param isGroupLock whether programs run under a lock. Taking it stops them, as `operate` may.
  */
-export function needsOf(
-  request: StateRequest,
-  isGroupLock?: (name: string) => boolean,
-): readonly Need[] {
-  switch (request.op) {
-    case "get":
-      return [needOfReading(request.key)];
-    case "list":
-      return [needOfReading(request.prefix, true)];
-    case "watch":
-      return [
-        request.key === undefined
-          ? needOfReading(request.prefix, true)
-          : needOfReading(request.key),
-      ];
-    case "apply":
-    case "apply-all":
-      return commandsOf(request).flatMap((command) => needsOfCommand(command, isGroupLock));
-  }
-}
-
-function needsOfCommand(
+export function needsOfCommand(
   command: Command,
   isGroupLock?: (name: string) => boolean,
 ): readonly Need[] {

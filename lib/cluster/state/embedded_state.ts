@@ -1,5 +1,4 @@
 import {
-  isJsonObject,
   type JsonObject,
   type Metric,
   type NodeId,
@@ -8,7 +7,7 @@ import {
 } from "../../base/core/mod.ts";
 import { reply, singleService, unchecked } from "../../base/core/shapes/mod.ts";
 import { ConsensusService } from "../consensus/mod.ts";
-import type { CallTracer, ServedCall, SystemService, SystemServices } from "../../base/rpc/mod.ts";
+import type { CallTracer, ServedCall, SystemServices } from "../../base/rpc/mod.ts";
 import { BACKUP, Backups } from "./backups.ts";
 import {
   EmbeddedEngine,
@@ -17,7 +16,6 @@ import {
   KEY_VALUE_SERVICE,
   type KvClient,
   kvClientOf,
-  parseStateRequest,
   PROBE_SERVICE,
   RequestWindow,
 } from "./access/mod.ts";
@@ -26,9 +24,10 @@ import {
   type EngineParts,
   servedBy,
   type SharedState,
+  type StateHandler,
 } from "./shared_state.ts";
 import { KeyMirror } from "./key_mirror.ts";
-import { needsOf } from "./access_needs.ts";
+import { stateService } from "./state_operations.ts";
 import { LeaderCalls, type ReroutedCalls } from "./leader_calls.ts";
 import { LeaderPath } from "./leader_path.ts";
 import { LockReport } from "./lock_report.ts";
@@ -123,22 +122,17 @@ export class EmbeddedState implements SharedState {
     const holders = new LeaseHolders(this.leases);
     this.services = {
       ...holders.services,
-      [STATE_SERVICE]: {
-        from: "member",
-        needs: (body) => needsOf(parseStateRequest(body, STATE_SERVICE)),
-        serve: (body, context) => service.serve(body, context),
-      },
+      ...stateService(STATE_SERVICE, "member")
+        .offer((request, call: ServedCall) => service.answer(request, call.signal)),
       // A copy of the probe does not bypass the window, unlike this member's own.
       ...PROBE.offer(() => engine.get({ ...WINDOW_PROBE }).then(() => null)),
       ...BACKUP.offer((request) => this.#backups.serve(request)),
-      [KEY_VALUE_SERVICE]: {
-        from: "anyone",
-        needs: (body) => needsOf(parseStateRequest(body, KEY_VALUE_SERVICE), isGroupLock),
-        serve: tellingLeader(servedBy(this.#asked, holders), () => {
+      ...stateService(KEY_VALUE_SERVICE, "anyone", isGroupLock).offer(
+        tellingLeader(servedBy(this.#asked, holders), () => {
           const { leader } = consensus;
           return leader === undefined || leader === id ? undefined : addressOf(leader);
         }),
-      },
+      ),
       ...new LockReport(this.#replica, consensus, this.leaderCalls).services,
     };
   }
@@ -206,16 +200,16 @@ export class EmbeddedState implements SharedState {
  * @param leaderElsewhere returns the leader's address, or `undefined` on the leader itself.
  */
 function tellingLeader(
-  serve: SystemService["serve"],
+  serve: StateHandler,
   leaderElsewhere: () => string | undefined,
-): SystemService["serve"] {
-  return async (body, context) => {
-    const answer = await serve(body, context);
+): StateHandler {
+  return async (request, context) => {
+    const answer = await serve(request, context);
     const isToldOf = context.from === undefined && context.rights?.isProgram !== true &&
       maySee(context) &&
-      isForLeader(parseStateRequest(body, KEY_VALUE_SERVICE));
+      isForLeader(request);
     const master = isToldOf ? leaderElsewhere() : undefined;
-    return master === undefined || !isJsonObject(answer) ? answer : { ...answer, master };
+    return master === undefined ? answer : { ...answer, master };
   };
 }
 

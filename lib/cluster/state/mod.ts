@@ -27,6 +27,7 @@
  * | a member's route to the leader             | `member_route.ts`, `leader_path.ts`  |
  * | serving requests on a leader or replica    | `state_service.ts`, `reply_pacer.ts` |
  * | this node's replica                        | `state_replica.ts`                   |
+ * | the table of `muster.kv`, `muster.state`   | `state_operations.ts`                |
  * | required rights, and filtering of keys     | `access_needs.ts`                    |
  * | errors that name voters and members        | `state_errors.ts`                    |
  * | backups                                    | `backups.ts`                         |
@@ -48,7 +49,7 @@
 export * from "./access/mod.ts";
 export * from "./backups.ts";
 export * from "./cluster_version.ts";
-export { needsOf } from "./access_needs.ts";
+export * from "./state_operations.ts";
 export { LEASE_KEYS_SHOWN } from "./limits.ts";
 export * from "./lock_report.ts";
 export { TracedEngine } from "./traced_engine.ts";
@@ -62,6 +63,7 @@ export {
   type EngineParts,
   servedBy,
   type SharedState,
+  type StateHandler,
 } from "./shared_state.ts";
 export { embeddedEngine } from "./embedded_state.ts";
 export { MasterLog } from "./master_log.ts";

@@ -1,12 +1,10 @@
-import { ClusterError, type Json, type Sendable } from "../../base/core/mod.ts";
+import { ClusterError } from "../../base/core/mod.ts";
 import type { NodeContext, Part } from "../../base/part/mod.ts";
-import type { CallTracer, MemberCalls, SystemService } from "../../base/rpc/mod.ts";
+import type { CallTracer, MemberCalls, ServedCall } from "../../base/rpc/mod.ts";
 import {
   askEngine,
   type HeldLeases,
-  KEY_VALUE_SERVICE,
   type KvClient,
-  parseStateRequest,
   type StateEngine,
   type StateRequest,
 } from "./access/mod.ts";
@@ -14,6 +12,7 @@ import type { KeyMirror } from "./key_mirror.ts";
 import type { LeaderCalls } from "./leader_calls.ts";
 import type { MasterLog } from "./master_log.ts";
 import type { AgreedTable } from "./part_table.ts";
+import type { StateAnswer } from "./state_operations.ts";
 import { askShown } from "./access_needs.ts";
 import { WATCHES_PER_TOKEN } from "./limits.ts";
 import type { OwnedLease, ReplicatedTable, TableKind } from "./store/mod.ts";
@@ -47,11 +46,14 @@ export interface SharedState extends Part {
   endLease(lease: number): Promise<void>;
 }
 
-/** The `muster.kv` service: serves client requests from an engine. */
-export function servedBy(engine: StateEngine, holders?: LeaseHolders): SystemService["serve"] {
+/** A handler of `muster.kv`. */
+export type StateHandler = (request: StateRequest, call: ServedCall) => Promise<StateAnswer>;
+
+/** Serves client requests from an engine. */
+export function servedBy(engine: StateEngine, holders?: LeaseHolders): StateHandler {
   const watches = new Map<string, number>();
   /** Limits the watches of one token across all its connections. */
-  const watching = async (principal: string, answer: () => Promise<unknown>) => {
+  const watching = async (principal: string, answer: () => Promise<StateAnswer>) => {
     const count = watches.get(principal) ?? 0;
     if (count >= WATCHES_PER_TOKEN) {
       const reason = `Clients with this token already have ${count} watches on this node`;
@@ -66,18 +68,17 @@ export function servedBy(engine: StateEngine, holders?: LeaseHolders): SystemSer
       else watches.delete(principal);
     }
   };
-  return async (body, context): Promise<Sendable> => {
+  return async (asked, context) => {
     const { deadline, principal, traceparent } = context;
     const timeoutMs = Math.max(1, deadline - engine.clock.now());
-    const asked = parseStateRequest(body, KEY_VALUE_SERVICE);
     holders?.record(asked, context);
     const request = principal === undefined ? asked : requestOf(principal, asked);
     // Other requests end at their deadline, which saves creating a signal.
     const signal = asked.op === "watch" ? context.signal : undefined;
     const options = { signal, timeoutMs, traceparent };
     if (principal === undefined) return await askEngine(engine, request, options);
-    const answer = () => askShown(engine, request, options, context.rights);
-    return await (asked.op === "watch" ? watching(principal, answer) : answer()) as Json;
+    const answer = () => askShown(engine, request, options, context.rights) as Promise<StateAnswer>;
+    return await (asked.op === "watch" ? watching(principal, answer) : answer());
   };
 }
 

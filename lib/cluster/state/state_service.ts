@@ -1,21 +1,17 @@
 import {
   ClusterError,
   isInteger,
-  type Json,
   type JsonObject,
   onAbort,
   type Random,
   randomId,
-  type Sendable,
   WATCH_POLL_MS,
 } from "../../base/core/mod.ts";
 import type { ConsensusService } from "../consensus/mod.ts";
-import type { CallContext } from "../../base/rpc/mod.ts";
 import {
   type AnswerTo,
   commandsOf,
   outcomesOfAll,
-  parseStateRequest,
   type StateAnswers,
   type StateRequest,
   type WatchOutcome,
@@ -56,11 +52,6 @@ export class StateService {
     this.#consensus = consensus;
     this.#random = random;
     this.#pacer = new ReplyPacer(replica.clock);
-  }
-
-  /** Serves another member's request like `answer`, or throws `BAD_REQUEST`. */
-  async serve(body: Json, context: Pick<CallContext, "signal">): Promise<Sendable> {
-    return await this.answer(parseStateRequest(body, STATE_SERVICE), context.signal);
   }
 
   /** Whether this node knows all the commands in the request. */

@@ -1,23 +1,22 @@
-import { ClusterError, OPERATE_NEEDS, otherMaster, type Ports } from "../../base/core/mod.ts";
+import { ClusterError, otherMaster, type Ports } from "../../base/core/mod.ts";
 import type { Leadership } from "../../cluster/consensus/mod.ts";
 import type { CallTracer, MemberCalls, SystemServices } from "../../base/rpc/mod.ts";
 import {
-  BACKUP_SERVICE,
   HeldLeases,
   KEY_VALUE_SERVICE,
   type KvClient,
   kvClientOf,
-  parseStateRequest,
   resultOf,
 } from "../../cluster/state/access/mod.ts";
 import {
   type AgreedTable,
+  BACKUP,
   KeyMirror,
   LeaderCalls,
   LeaseHolders,
-  needsOf,
   servedBy,
   type SharedState,
+  stateService,
   TracedEngine,
 } from "../../cluster/state/mod.ts";
 import type { EtcdEngine, TableCopy } from "./engine/mod.ts";
@@ -65,21 +64,15 @@ export class EtcdState implements SharedState {
     const holders = new LeaseHolders(this.leases);
     this.services = {
       ...holders.services,
-      [KEY_VALUE_SERVICE]: {
-        from: "anyone",
-        needs: (body) => needsOf(parseStateRequest(body, KEY_VALUE_SERVICE), isGroupLock),
-        serve: servedBy(this.#asked, holders),
-      },
-      [BACKUP_SERVICE]: {
-        from: "anyone",
-        needs: () => OPERATE_NEEDS,
-        serve: () => {
-          throw new ClusterError(
-            "NOT_SUPPORTED",
-            "The state is stored in etcd: use etcdctl snapshot",
-          );
-        },
-      },
+      ...stateService(KEY_VALUE_SERVICE, "anyone", isGroupLock).offer(
+        servedBy(this.#asked, holders),
+      ),
+      ...BACKUP.offer(() => {
+        throw new ClusterError(
+          "NOT_SUPPORTED",
+          "The state is stored in etcd: use etcdctl snapshot",
+        );
+      }),
       ...locks.services,
     };
   }

@@ -1,6 +1,7 @@
 import { assertEquals } from "@std/assert";
 import type { Need, Rights } from "../../../lib/base/core/mod.ts";
-import { askShown, needsOf } from "../../../lib/cluster/state/access_needs.ts";
+import { stateService } from "../../../lib/cluster/state/mod.ts";
+import { askShown } from "../../../lib/cluster/state/access_needs.ts";
 import { needOfReading } from "../../../lib/cluster/state/store/mod.ts";
 import type {
   ListRequest,
@@ -58,12 +59,19 @@ Deno.test("a request needs the right to each key that it reads or writes", () =>
     ],
     [{ op: "apply", command: { type: "tally-add" } }, [write("$tally-add")]],
     [
-      { op: "apply-all", commands: [{ type: "put", key: "a" }, { type: "delete", key: "b" }] },
+      {
+        op: "apply-all",
+        commands: [{ type: "put", key: "a", session: 1 }, { type: "delete", key: "b", session: 1 }],
+      },
       [write("a"), write("b")],
     ],
   ];
   for (const [request, needs] of table) {
-    assertEquals(needsOf(request as StateRequest), needs, JSON.stringify(request));
+    assertEquals(
+      stateService("kv", "anyone").offer(() => null as never)["kv"]?.needs?.(request as never),
+      needs,
+      JSON.stringify(request),
+    );
   }
 });
 

@@ -34,7 +34,7 @@ class Replica {
   // deno-lint-ignore no-explicit-any
   async do(command: Record<string, unknown>): Promise<any> {
     const body = { op: "apply", command } as never;
-    const outcome = await this.service.serve(body, { signal: new AbortController().signal });
+    const outcome = await this.service.answer(body);
     return (outcome as unknown as ApplyResult["outcome"] & { ok: true }).result;
   }
 }

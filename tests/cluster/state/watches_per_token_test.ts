@@ -7,7 +7,7 @@ import { servedBy } from "../../../lib/cluster/state/mod.ts";
 
 Deno.test("watches are limited per token, across all its connections", async () => {
   const news = Promise.withResolvers<unknown>();
-  const answer = { ok: true, revision: 1, events: [], nextRevision: 2 };
+  const answer = { ok: true as const, revision: 1, events: [], nextRevision: 2 };
   const engine = { clock: { now: () => 0 }, watch: () => news.promise } as unknown as StateEngine;
   const serve = servedBy(engine);
   const watch = async (principal: string | undefined) =>

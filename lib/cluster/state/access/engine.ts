@@ -1,11 +1,4 @@
-import {
-  type Clock,
-  ClusterError,
-  isJsonObject,
-  type Json,
-  type JsonObject,
-  type Millis,
-} from "../../../base/core/mod.ts";
+import type { Clock, Json, JsonObject, Millis } from "../../../base/core/mod.ts";
 import type {
   Command,
   GetResult,
@@ -17,7 +10,6 @@ import type {
   Selector,
 } from "../store/mod.ts";
 import { outcomesOfAll } from "./doubt.ts";
-import { COMMANDS_TOGETHER } from "./limits.ts";
 
 /** The service through which clients send a `StateRequest` to any member. */
 export const KEY_VALUE_SERVICE = "muster.kv";
@@ -254,40 +246,4 @@ export function applyAll(
 ): Promise<Outcome[]> {
   return engine.applyAll?.(commands, options) ??
     outcomesOfAll(commands.map((command) => engine.apply(command, options)));
-}
-
-/**
- * Parses a request's envelope. The state validates the other fields.
- *
- * @param service the service's name, for error messages.
- * @throws {ClusterError} `BAD_REQUEST` if it is malformed.
- */
-export function parseStateRequest(body: Json, service: string): StateRequest {
-  if (!isJsonObject(body)) throw new ClusterError("BAD_REQUEST", `"${service}" takes {"op": …}`);
-  switch (body["op"]) {
-    case "apply":
-      if (isJsonObject(body["command"])) break;
-      throw new ClusterError("BAD_REQUEST", '"apply" takes a "command"');
-    case "apply-all":
-      if (isNumberedList(body["commands"])) break;
-      throw new ClusterError(
-        "BAD_REQUEST",
-        `"apply-all" takes 1 to ${COMMANDS_TOGETHER} "commands", each with a "session", and no "cas" or "transaction"`,
-      );
-    case "get":
-    case "list":
-    case "watch":
-      break;
-    default:
-      throw new ClusterError(
-        "BAD_REQUEST",
-        `"${service}" has no op ${JSON.stringify(body["op"])}`,
-      );
-  }
-  return body as unknown as StateRequest;
-}
-
-function isNumberedList(commands: Json | undefined): boolean {
-  return Array.isArray(commands) && commands.length > 0 && commands.length <= COMMANDS_TOGETHER &&
-    commands.every((command) => isJsonObject(command) && mayShare(command));
 }

@@ -84,3 +84,4 @@ export type {
   TransactionResult,
 } from "../store/mod.ts";
 export { PROBE_SERVICE, RequestWindow } from "./request_window.ts";
+export { COMMANDS_TOGETHER } from "./limits.ts";
