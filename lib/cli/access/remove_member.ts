@@ -18,7 +18,7 @@ export function removeMember(
     if (others.length > 0) return await through(others);
     return await remove(access).catch(async (error) => {
       if (!isUnknown(error)) throw error;
-      // The contacted member may be too old to remember a member that has been down for a day.
+      // The contacted member may have no record of a member that has been down for a day.
       for (const voter of await otherVoters(access).catch(() => [])) {
         try {
           return await through([voter]);

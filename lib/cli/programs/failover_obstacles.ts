@@ -1,7 +1,6 @@
 import { copyStatus, copyText } from "../../hosting/apps/copies/mod.ts";
 import { APPLICATIONS, type AppView } from "../../hosting/apps/protocol/mod.ts";
 import { clusterPrograms } from "../../messaging/client/surveys/mod.ts";
-import { ClusterError } from "../../base/core/mod.ts";
 import { stopObstacle } from "../../base/wire/mod.ts";
 import type { ClusterAccess } from "../access/with_client.ts";
 
@@ -12,10 +11,7 @@ import type { ClusterAccess } from "../access/with_client.ts";
 export async function failoverObstacles(access: ClusterAccess): Promise<string[]> {
   const { programs } = await clusterPrograms(access);
   const running = programs.filter(({ copy, state }) => copy !== undefined && state !== "stopped");
-  const deployed = await deployedApps(access).catch((error) => {
-    if (running.length > 0 || !lacksDeploys(error)) throw error;
-    return [];
-  });
+  const deployed = await deployedApps(access);
   // An application that is held after a restore runs nowhere.
   const apps = deployed.filter(({ isHeld }) => !isHeld);
   const volumes = apps.flatMap(({ volumes = [] }) => volumes);
@@ -28,12 +24,6 @@ export async function failoverObstacles(access: ClusterAccess): Promise<string[]
     return stopObstacle(title, copies.map(copyStatus), (copy) => `${title}: ${copyText(copy)}`) ??
       [];
   });
-}
-
-/** Whether the member, or the master to which it relays, is too old for deploys. */
-function lacksDeploys(error: unknown): boolean {
-  const { code, details } = ClusterError.from(error);
-  return code === "UNKNOWN_SERVICE" || (code === "NOT_READY" && details?.["missing"] !== undefined);
 }
 
 async function deployedApps({ client, timeoutMs }: ClusterAccess): Promise<readonly AppView[]> {

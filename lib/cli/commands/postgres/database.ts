@@ -38,12 +38,12 @@ export async function findDatabase(session: AppSession, app: string): Promise<Da
 export async function findUpdatedDatabase(session: AppSession, app: string): Promise<Database> {
   const database = await findDatabase(session, app);
   const { env } = await session.ask({ op: "variables", app });
-  if (scriptsRevisionIn(env) >= OLDEST_SCRIPTS) return database;
+  if (declaredRevision(env) >= OLDEST_SCRIPTS) return database;
   const reason = `${app} runs scripts that are too old for this command`;
   throw new ClusterError("NOT_SUPPORTED", `${reason}: first run muster postgres update ${app}`);
 }
 
-function scriptsRevisionIn(env: Readonly<Record<string, string>>): number {
+function declaredRevision(env: Readonly<Record<string, string>>): number {
   return Number(env["POSTGRES_SCRIPTS_REVISION"] ?? 0);
 }
 

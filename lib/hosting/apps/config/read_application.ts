@@ -220,7 +220,10 @@ function checkOutputs(application: Application): void {
   }
 }
 
-/** A release holds a `maxMemory` as bytes, unless its unit is a plain K, M or G. */
+/**
+ * A release holds a `maxMemory` as bytes, unless its unit is a plain K, M or G. In another form, an
+ * unchanged file would differ from its stored release.
+ */
 function withSizesInBytes(programs: Readonly<Record<string, ProgramEntry>>): JsonObject {
   const entries = Object.entries(programs).map(([name, program]) => {
     const size = String(program.maxMemory ?? 0);

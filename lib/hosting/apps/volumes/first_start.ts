@@ -21,7 +21,7 @@ const STARTED = "started ";
 
 /**
  * Reads a volume's setup state. The volume also counts as `done` if something other than a start
- * wrote its files.
+ * wrote its files, or if it has no setup file, as volumes that were created before those files.
  */
 export async function setupStateOf(disk: VolumeDisk, place: VolumePlace): Promise<SetupState> {
   const recorded = await disk.readSetup(place);

@@ -171,8 +171,7 @@ export class LogSearch {
         // A member that stores no logs does not wait.
         if (!page.isKnown) await sleep(this.#clock, LOG_MEMBERS_MS, signal);
       } catch (thrown) {
-        const error = ClusterError.from(thrown);
-        if (error.code !== "UNKNOWN_SERVICE") this.#fail(member, error, this.#options.onSilent);
+        this.#fail(member, ClusterError.from(thrown), this.#options.onSilent);
         await sleep(this.#clock, LOG_MEMBERS_MS, signal);
       }
       asking.delete(key);
