@@ -3,11 +3,7 @@
  * replicas, dependencies that are down, cron runs and certificates.
  */
 import { keptRoundAdvice } from "./kept_round_rules.ts";
-import {
-  type AppMemberView,
-  type AppView,
-  type PlacementView,
-} from "../../hosting/apps/protocol/mod.ts";
+import type { AppMemberView, AppView, PlacementView } from "../../hosting/apps/protocol/mod.ts";
 import type { Subject } from "./problem.ts";
 import { programSubject } from "./program_rules.ts";
 import { returnedCopyAdvice, standbyFaults } from "./standby_rules.ts";
