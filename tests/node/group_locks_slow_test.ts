@@ -3,7 +3,6 @@ import { assertEquals, assertMatch, assertNotMatch, assertRejects } from "@std/a
 import { connect } from "../../lib/mod.ts";
 import { EtcdServer, WHY_NO_ETCD } from "../support/etcd_server.ts";
 import { inFolder } from "../support/in_folder.ts";
-import { ProcessCluster } from "../support/process_cluster.ts";
 import { HAS_RELEASES, LAST_RELEASE, mainOf } from "../support/release.ts";
 import { SecuredCluster } from "../support/secured_cluster.ts";
 
@@ -12,10 +11,15 @@ const SERVICES = {
 };
 const LOCK = "group/beat";
 
+/** Writes the services file, and returns the flags that name it. */
+function writeServices(folder: string): string[] {
+  Deno.writeTextFileSync(`${folder}/services.json`, JSON.stringify(SERVICES));
+  return ["--services", `${folder}/services.json`];
+}
+
 /** Runs the scenario. The singleton is in bob's services file, so the master does not know it. */
 async function checkSingleton(folder: string, ...flags: string[]): Promise<void> {
-  const services = ["--services", `${folder}/services.json`];
-  Deno.writeTextFileSync(`${folder}/services.json`, JSON.stringify(SERVICES));
+  const services = writeServices(folder);
   await using site = new SecuredCluster(folder, ...flags);
   await site.found();
   await site.join("bob", "--join", ...services);
@@ -33,30 +37,28 @@ async function checkSingleton(folder: string, ...flags: string[]): Promise<void>
   assertMatch(await site.ok("ps"), /beat#1 +bob/);
   assertEquals((await taken.lost).code, "LEASE_NOT_FOUND");
   assertMatch(await site.ok("locks"), /group\/beat\/own/);
-  if (!HAS_RELEASES || flags.length > 0) return;
-
-  // A member of the last release must use the same lock, so that the singleton never runs twice.
-  await using released = new ProcessCluster(await mainOf(LAST_RELEASE));
-  await released.start(
-    "old",
-    site.first,
-    "--token",
-    await site.ok("token create --join"),
-    ...services,
-  );
-  await site.until("ps", /beat +old +.*waiting/);
-  await site.ok("stop beat --node bob");
-  await site.until("ps", /beat#1 +old/);
-  await site.ok("start beat --node bob");
-  assertNotMatch(await site.ok("ps"), /beat#1 +bob/);
 }
 
-if (!HAS_RELEASES) {
-  Deno.test.ignore("a singleton beside a released member (needs git's history)", () => {});
-}
-
-Deno.test("a client cannot block a singleton, but a released member that runs it does", () =>
+Deno.test("a client cannot keep a singleton from starting", () =>
   inFolder((folder) => checkSingleton(folder)));
+
+Deno.test("a singleton never runs on this and on the last release at once", {
+  ignore: !HAS_RELEASES,
+}, () =>
+  inFolder(async (folder) => {
+    const services = writeServices(folder);
+    await using site = new SecuredCluster(folder);
+    // The old member comes first: a cluster that this version founds would refuse it.
+    site.cluster.mains.set("ada", await mainOf(LAST_RELEASE));
+    await site.found(...services);
+    await site.until("ps", /beat#1 +ada/);
+    await site.join("bob", "--join", ...services);
+    await site.until("ps", /beat +bob +.*waiting/);
+    await site.ok("stop beat --node ada");
+    await site.until("ps", /beat#1 +bob/);
+    await site.ok("start beat --node ada");
+    assertNotMatch(await site.ok("ps"), /beat#1 +ada/);
+  }));
 
 Deno.test("with etcd, a client cannot keep a singleton from starting", {
   ignore: Boolean(WHY_NO_ETCD),
