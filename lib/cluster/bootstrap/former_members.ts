@@ -79,7 +79,9 @@ export class FormerMembers implements JoinAnswerSection {
     for (const each of Array.isArray(absent) ? absent : []) {
       const { id, name, address } = isJsonObject(each) ? each : {} as JsonObject;
       if (!isId(id) || !isNonEmptyString(name, NAME_CHARACTERS) || !isAddress(address)) continue;
-      setNewest(this.#absent, id, { id, name, address }, ABSENT_MEMBERS);
+      if (!this.#removed.has(id)) {
+        setNewest(this.#absent, id, { id, name, address }, ABSENT_MEMBERS);
+      }
     }
     for (const id of isTrusted && Array.isArray(removed) ? removed : []) {
       if (isId(id)) this.#noteRemoved(id);

@@ -115,3 +115,13 @@ Deno.test("only the latest absent and removed members are kept", () => {
   assertEquals([restarted.isRemoved(idOf(0)), restarted.isRemoved(idOf(1))], [false, true]);
   assertEquals(restarted.absent.length, ABSENT_MEMBERS - 1);
 });
+
+Deno.test("a removed member does not become absent again by what a stale member says", () => {
+  const membership = { onChange: new Signal(), addJoinAnswer() {}, isSecured: true };
+  const former = new FormerMembers(membership as unknown as MembershipService, {
+    removed: [idOf(1)],
+  });
+  const absent = [1, 2].map((at) => ({ id: idOf(at), name: `node${at}`, address: "10.0.0.1:1" }));
+  former.readJoinAnswer({ former: { absent } });
+  assertEquals(former.absent, absent.slice(1));
+});
