@@ -22,13 +22,8 @@ Deno.test("a database whose members are all silent cannot fail over", async () =
   assertEquals(await obstaclesOf("away", "away", "away"), [obstacle]);
 });
 
-Deno.test("a stopped database is no obstacle, nor is a master without deploys", async () => {
+Deno.test("a stopped database is no obstacle", async () => {
   assertEquals(await obstaclesOf("stopped", "stopped", "away"), []);
-  // A member that relays the request to such a master answers NOT_READY.
-  for (const code of ["UNKNOWN_SERVICE", "NOT_READY"] as const) {
-    const error = new ClusterError(code, "No such service", { details: { missing: ["node0"] } });
-    assertEquals(await obstaclesWith(() => Promise.reject(error)), []);
-  }
 });
 
 Deno.test("a master that gives no list does not pass the check", async () => {

@@ -59,7 +59,7 @@ function overview(scenario: Scenario): string[] {
   ));
   const members = hosts.filter((name) => name !== dead).map((name) => {
     const metrics = [
-      ["muster_build_info", 1, { version: "0.8.0" }],
+      ["muster_build_info", 1, { version: "0.9.0" }],
       ["muster_disk_size_bytes", 80 * GIB],
       ["muster_disk_free_bytes", 60 * GIB],
       ["muster_host_memory_bytes", 4 * GIB],

@@ -65,8 +65,9 @@ Deno.test("the commands show what changes, and end by saying which release is li
 
   await t.step("only an admin may upload, and a link that leaves is refused", async () => {
     const token = await world.succeed("token", "create", "--role", "operator");
-    const call = ["call", "node2", "muster.files", '{"op":"upload"}', "--stream"];
-    assertStringIncludes((await world.run(...call, "--token", token)).err, "administer");
+    const upload = { op: "upload", app: "shop", files: { id: "0".repeat(64), count: 0, bytes: 0 } };
+    const call = ["call", "node2", "muster.files", JSON.stringify(upload), "--stream"];
+    assertStringIncludes((await world.run(...call, "--token", token)).err, "deploy shop");
     await desk.createLink("/shop/out", "../secret");
     const run = await world.deploy({ version: "v2" });
     assertStringIncludes(run.err, '"out" is a link to "../secret", which leaves the release');

@@ -128,7 +128,8 @@ Deno.test("a CI job runs its application with deploy:APP alone, within the grant
   for (const line of ["deploy /blog", "secret list", "undeploy shop", "token list"]) {
     assertRun(await ci(line), 4, "does not let");
   }
-  assertRun(await ci('call muster.files {"op":"list","app":"blog"}'), 4, "deploy blog");
+  const list = { op: "list", app: "blog", files: { id: "0".repeat(64), count: 0, bytes: 0 } };
+  assertRun(await ci(`call muster.files ${JSON.stringify(list)}`), 4, "deploy blog");
   const stop = JSON.stringify({ op: "stop", app: "shop", program: "shop/x" });
   assertRun(await ci(`call muster.serving ${stop}`), 4, "not part of the application shop");
 });

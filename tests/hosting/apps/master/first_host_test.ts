@@ -133,7 +133,10 @@ function databaseState(history: readonly CopiedVolume[], hostCount: number, answ
   } as unknown as AppRecord;
   for (const data of history) record = noteRedundancy({ ...record, volumes: { data } });
   const [volume] = volumeViews(record, hosts as never);
-  const faults = volumeFaults({ members: [] } as never, volume!, { down: [], justDown: [] });
+  const faults = volumeFaults({ members: [], placement: [] } as never, volume!, {
+    down: [],
+    justDown: [],
+  });
   return { codes: [...faults].map(({ code }) => code), replication: volume?.replication };
 }
 

@@ -51,7 +51,7 @@ Deno.test("puts with deduplication ids share a request only if the engine allows
       first: ["1", "2"],
       next: ["5", "6"],
     },
-    { answer: (probe: Call) => probe.fail("TIMEOUT"), first: ["1", "2"], next: ["[]"] },
+    { answer: (probe: Call) => probe.fail("TIMEOUT"), first: ["1", "2"], next: ["[]", "5", "6"] },
   ];
   for (const { answer, first, next } of cases) {
     const engine = new ScriptedEngine();

@@ -18,7 +18,7 @@ function messages(rollouts: string[], view: object = {}): string[] {
   };
   return problemsOf(
     record as unknown as AppRecord,
-    { members: [], notes: [], ...view } as unknown as AppView,
+    { members: [], notes: [], placement: [], ...view } as unknown as AppView,
   )
     .map(({ message }) => message);
 }
