@@ -123,7 +123,7 @@ export class EmbeddedState implements SharedState {
     this.services = {
       ...holders.services,
       ...stateService(STATE_SERVICE, "member")
-        .offer((request, call: ServedCall) => service.answer(request, call.signal)),
+        .offer((request, call: ServedCall) => service.serve(request, call.signal)),
       // A copy of the probe does not bypass the window, unlike this member's own.
       ...PROBE.offer(() => engine.get({ ...WINDOW_PROBE }).then(() => null)),
       ...BACKUP.offer((request) => this.#backups.serve(request)),

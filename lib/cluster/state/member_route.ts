@@ -101,7 +101,7 @@ export class MemberRoute implements StateRoute {
     request: Request,
     timeoutMs: Millis,
   ): Attempt<AnswerTo<Request>> {
-    // Unknown commands are refused locally, which needs no master.
+    // Unknown commands are refused locally: `StateService.serve` relies on that.
     if (node === this.#id || !this.#service.knows(request)) {
       return this.#askHere(request, timeoutMs);
     }

@@ -65,6 +65,19 @@ function roundTripOf(pace: PaceAdvice | undefined): { roundTripMs?: number } {
   return pace === undefined ? {} : { roundTripMs: Math.round(pace.roundTripMs) };
 }
 
+/**
+ * The error for a request that the leader's version does not support. It is retryable, since the
+ * leader may be replaced or upgraded.
+ */
+export function olderLeader(name: string, request: string): ClusterError {
+  return new ClusterError(
+    "NOT_READY",
+    `The master, ${name}, does not support "${request}": it runs an older version; upgrade it, ` +
+      "or remove it",
+    { details: { missing: [name] } },
+  );
+}
+
 /** Adds node names to the error for a table that some nodes lack. Other errors pass through. */
 export function namingOlder(
   error: unknown,

@@ -3,6 +3,7 @@ import {
   isInteger,
   type JsonObject,
   onAbort,
+  otherMaster,
   type Random,
   randomId,
   WATCH_POLL_MS,
@@ -18,7 +19,8 @@ import {
   type WatchRequest,
 } from "./access/mod.ts";
 import { ReplyPacer } from "./reply_pacer.ts";
-import { namingOlder } from "./state_errors.ts";
+import { namingOlder, olderLeader } from "./state_errors.ts";
+import type { StateAnswer } from "./state_operations.ts";
 import type { StateReplica } from "./state_replica.ts";
 import {
   type Command,
@@ -54,9 +56,30 @@ export class StateService {
     this.#pacer = new ReplyPacer(replica.clock);
   }
 
-  /** Whether this node knows all the commands in the request. */
+  /** Serves another member's request like `answer`. */
+  async serve(request: StateRequest, signal?: AbortSignal): Promise<StateAnswer> {
+    const newer = this.#newerIn(request);
+    if (newer !== undefined) this.#refuseNewer(newer);
+    return await this.answer(request, signal);
+  }
+
+  /** Whether this version supports all the commands in the request. */
   knows(request: StateRequest): boolean {
-    return commandsOf(request).every(({ type }) => this.#registry.find(type) !== undefined);
+    return this.#newerIn(request) === undefined;
+  }
+
+  #newerIn(request: StateRequest): Command | undefined {
+    return commandsOf(request).find(({ type }) => this.#registry.find(type) === undefined);
+  }
+
+  /**
+   * Members forward only commands that they know, so this node is older than the sender. The error
+   * is retryable, since the leader may be replaced or upgraded.
+   */
+  #refuseNewer({ type }: Command): never {
+    const { raft, leader } = this.#consensus;
+    if (!raft.isLeader || leader === undefined) throw otherMaster(leader);
+    throw olderLeader(this.#consensus.nameOf(leader), String(type).slice(0, 64));
   }
 
   /**

@@ -177,11 +177,15 @@ Deno.test("a watch whose changes were compacted before delivery fails", async ()
   state.stop();
 });
 
-Deno.test("an unknown command is named, and so is one that is the master's alone", async () => {
+Deno.test("a command of a later version is named, and so is one that is the master's alone", async () => {
   const { state, ask } = stateOfOne();
   const refused = async (type: string) =>
     (await failureOf(ask("muster.state", { op: "apply", command: { type } }, {}, "n2"))).message;
-  assertEquals(await refused("x".repeat(70)), `Unknown command "${"x".repeat(64)}"`);
+  const unknown = await refused("x".repeat(70));
+  assertEquals(
+    unknown.startsWith(`The master, name of n1, does not support "${"x".repeat(64)}"`),
+    true,
+  );
   assertEquals(await refused("expire"), 'Only the master can propose "expire"');
   state.stop();
 });
