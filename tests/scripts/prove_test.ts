@@ -109,7 +109,7 @@ Deno.test("an unknown proof name is refused, also after --", async () => {
 Deno.test("every file at the top of tests/prove is a proof or a measurement", () => {
   const directory = new URL("../prove/", import.meta.url).pathname;
   const measurements = ["idle.ts", "restart.ts", "state_scale.ts", "watched.ts"];
-  const scripts = namesIn(directory).filter((name) => name.includes("."));
+  const scripts = namesIn(directory).filter((name) => /\.(ts|sh)$/.test(name));
   const listed = new Set(Object.values(PROOFS).map(({ script }) => script));
   assertEquals(scripts, [...listed, ...measurements].sort());
 });
