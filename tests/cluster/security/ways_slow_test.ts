@@ -167,7 +167,7 @@ Deno.test("a member's own calls, which have no token, cannot act as an admin", a
   const requests: Record<string, Json> = {
     apps: { op: "undeploy", app: "shop" },
     exec: { app: "shop", command: ["true"] },
-    files: { op: "list", app: "shop" },
+    files: { op: "list", app: "shop", files: { id: "0".repeat(64), count: 0, bytes: 0 } },
     secrets: { op: "list", app: "shop" },
     certs: { op: "list" },
   };
