@@ -60,6 +60,11 @@ Deno.test("only a service for members may do without rights", () => {
   assertEquals(services["muster.page"]?.needs, undefined);
   const single = singleService("muster.page", { from: "anyone" }, row);
   assertThrows(() => single.offer(() => true), TypeError, "rights");
+  const guarded = { ...row, rights: ["operate" as const] };
+  const mixed = tableService("muster.x", { from: "member" }, { row, guarded }).offer(() => true);
+  const needs = ["row", "guarded"].map((op) => mixed["muster.x"]?.needs?.({ op, page: 1 }));
+  assertEquals(needs, [[], [{ action: "operate" }]]);
+  assertThrows(() => mixed["muster.x"]?.needs?.({ op: "row", page: 0 }), ClusterError, '"page"');
   const open = { request: unchecked(), reply: reply<null>(), rights: [] };
   const table = tableService("muster.x", { from: "anyone" }, { row, open });
   assertThrows(() => table.offer(() => null), TypeError);
