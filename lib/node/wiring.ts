@@ -414,6 +414,7 @@ function composeParts(
     tags,
     {
       ...cluster,
+      version,
       connections,
       workers,
       queues,

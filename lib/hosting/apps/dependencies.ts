@@ -5,7 +5,7 @@ import { sleep } from "../../base/core/mod.ts";
 import type { MembershipService } from "../../cluster/membership/mod.ts";
 import type { QueueEngine } from "../../messaging/queues/protocol/mod.ts";
 import type { Rpc } from "../../base/rpc/mod.ts";
-import type { Hold, SharedState } from "../../cluster/state/mod.ts";
+import type { ClusterVersion, Hold, SharedState } from "../../cluster/state/mod.ts";
 import type { Connections } from "../../base/transport/mod.ts";
 import type { Workers } from "../workers/mod.ts";
 import type { PeerPlan } from "../web/mod.ts";
@@ -18,6 +18,8 @@ export interface AppDependencies {
   readonly consensus: Leadership;
   /** The replicated state. */
   readonly state: SharedState;
+  /** The release that every member runs at least. */
+  readonly version: ClusterVersion;
   /** Calls and services. */
   readonly rpc: Rpc;
   /** All open connections. */
