@@ -4,7 +4,9 @@ import { ClusterError, sanitize } from "../../core/mod.ts";
 const MESSAGE_LENGTH = 300;
 
 /** The codes for a server without TLS. */
-export const NO_TLS = /^(SSL_NOT_SUPPORTED|HANDSHAKE_NO_SSL)/;
+const NO_TLS = /^(SSL_NOT_SUPPORTED|HANDSHAKE_NO_SSL)/;
+/** The messages of a handshake that has found no common version or cipher. */
+const NO_AGREEMENT = /handshake.?failure|protocol.?version|insufficient.?security|incompatible/i;
 
 /**
  * The fixes for errors that waiting does not cure, by `CODE message`. PgBouncer gives every error
@@ -54,6 +56,16 @@ const TELLING = /CERT|SSL_ERROR|ERR_O?SSL|UNABLE_TO_VERIFY|^CHANNEL_|^AUTH_(METH
 /** An error that only an operator can cure. */
 export function refusal(message: string): ClusterError {
   return new ClusterError("NOT_PERMITTED", message);
+}
+
+/**
+ * Whether `prefer` goes on without TLS, as in libpq: the server has none, shares no version or
+ * cipher with the runtime, or has no rule in `pg_hba.conf` for it. A lost connection or a wrong
+ * password never leads to an unencrypted login.
+ */
+export function isTlsUnusable({ code = "", message }: Error & { code?: string }): boolean {
+  if (code === "28000") return message.includes("pg_hba.conf");
+  return NO_TLS.test(code) || (/SSL|TLS|EPROTO/.test(code) && NO_AGREEMENT.test(message));
 }
 
 /**

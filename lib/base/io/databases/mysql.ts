@@ -4,9 +4,13 @@ import { CONNECT_MS, type DriverConnection } from "./driver.ts";
 import { secureOptionsOf } from "./tls.ts";
 import type { DatabaseUrl } from "./url.ts";
 
+/** The capability flag of a server that offers TLS. */
+const CLIENT_SSL = 0x800;
+
 /** A connection, with what the driver's types omit. */
 type Connection = mysql.Connection & {
   readonly config: { readonly host: string };
+  readonly serverCapabilityFlags: number;
   readonly stream: TLSSocket;
   readonly _handshakePacket?: { readonly serverVersion: string };
   startTLS(onSecure: (error?: Error) => void): void;
@@ -46,6 +50,12 @@ function logIn({ base, options, tls }: DatabaseUrl): Promise<Connection> {
     maxPreparedStatements: 64,
     trace: false,
   }) as Connection;
+  // The driver has no "prefer", and a server blocks a host that abandons many handshakes.
+  if (tls.mode === "prefer") {
+    const { ssl } = connection.config;
+    const get = () => (connection.serverCapabilityFlags & CLIENT_SSL) !== 0 && ssl;
+    Object.defineProperty(connection.config, "ssl", { get });
+  }
   // The driver takes no check of ours, and its own takes an IP address for "localhost". This runs
   // between the TLS handshake and the password.
   const startTls = connection.startTLS.bind(connection);

@@ -1,6 +1,6 @@
 import { ClusterError, type SqlConnection, type SqlDialect, type SqlPool } from "../../core/mod.ts";
 import type { Connect, DriverConnection } from "./driver.ts";
-import { connectFailure, NO_TLS } from "./failures.ts";
+import { connectFailure, isTlsUnusable } from "./failures.ts";
 import { type DatabaseUrl, dialectOf, parseDatabaseUrl } from "./url.ts";
 
 /** Idle connections kept. Callers bound those in use, and so does the server. */
@@ -88,7 +88,7 @@ class Pool implements SqlPool {
       this.#connect(url, () => connection && this.#discard(connection));
     try {
       connection = await open(this.#url).catch((error) => {
-        if (this.#url.tls.mode !== "prefer" || !NO_TLS.test(error.code)) throw error;
+        if (this.#url.tls.mode !== "prefer" || !isTlsUnusable(error)) throw error;
         return open({ ...this.#url, tls: { mode: "disable" } });
       });
     } catch (error) {

@@ -53,7 +53,10 @@ async function open(
   let cancelledWaits = 0;
   const sql = withoutPrompt(() =>
     postgres(`${base}?${new URLSearchParams([...options])}`, {
-      ssl: secureOptionsOf(tls) ?? false,
+      // With its own "prefer", the driver needs no second connection to a server without TLS.
+      ssl: tls.mode === "prefer" && Object.keys(tls).length === 1
+        ? "prefer"
+        : secureOptionsOf(tls) ?? false,
       max: 1,
       max_lifetime: null,
       connect_timeout: CONNECT_MS / 1_000,

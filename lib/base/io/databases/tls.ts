@@ -19,8 +19,9 @@ export interface SecureOptions {
  */
 export function secureOptionsOf(tls: TlsOptions): SecureOptions | undefined {
   const { mode, passphrase, minVersion, maxVersion } = tls;
-  if (mode === "unset" || mode === "disable") return undefined;
-  let [ca, cert, key] = [tls.ca, tls.cert, tls.key].map((pem) => pem && read(pem));
+  if (mode === "disable") return undefined;
+  const files = [mode === "prefer" ? undefined : tls.ca, tls.cert, tls.key];
+  let [ca, cert, key] = files.map((pem) => pem && read(pem));
   if (key === undefined && cert?.includes("PRIVATE KEY")) key = cert;
   // Prisma's `sslcert` is the CA.
   if (key === undefined && ca === undefined) [ca, cert] = [cert, undefined];

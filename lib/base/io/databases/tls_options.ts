@@ -111,7 +111,7 @@ export function isModeName(value: string): boolean {
 /**
  * Combines the TLS options of all dialects. Where they disagree, the strictest wins.
  *
- * @param ambient environment variables. Their files are used, but do not turn TLS on.
+ * @param ambient environment variables. Their files are used, but do not require TLS.
  * @throws {TypeError} for what cannot be honoured. It never quotes a value.
  */
 export function tlsOptionsOf(

@@ -126,7 +126,7 @@ export function parseDatabaseUrl(
   readVariable: (name: string) => string | undefined,
 ): DatabaseUrl {
   const dialect = dialectOf(url);
-  const { protocol, search, searchParams, pathname } = new URL(url);
+  const { protocol, hostname, search, searchParams, pathname } = new URL(url);
   const secrets = pathname.includes("@") ? pathname.slice(1).split("@") : [];
   let isDoubtful = search.includes("@");
   const given = [...searchParams].map(([name, value], index) => {
@@ -163,6 +163,9 @@ export function parseDatabaseUrl(
     else ignored.push(label);
   }
   const tls = tlsOptionsOf(protocol.slice(0, -1), given, ambient);
+  // The default of `psql` and `mysql`, which do not encrypt a Unix socket either.
+  const isLocal = options.has("socketPath") || /^(\/|%2f)/i.test(options.get("host") ?? hostname);
+  if (tls.mode === "unset") tls.mode = isLocal ? "disable" : "prefer";
   return { dialect, base: url.replace(/[?#].*/s, ""), options, tls, ignored, secrets };
 }
 

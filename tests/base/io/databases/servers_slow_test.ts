@@ -64,14 +64,14 @@ for (const kind of ["postgres", "mariadb"] as const) {
       );
       return Boolean(row?.["cipher"] ?? row?.["Value"]);
     };
-    const present = (name: string) => {
+    const present = (name: string, settings: Record<string, string> = {}) => {
       const [cert, key, ca] = [`${name}.crt`, `${name}.key`, "ca.crt"].map((file) =>
         `${directory}/${file}`
       ) as [string, string, string];
       return server.restart(
         isPostgres
-          ? { ssl: "on", ssl_cert_file: cert, ssl_key_file: key, ssl_ca_file: ca }
-          : { ssl_cert: cert, ssl_key: key, ssl_ca: ca },
+          ? { ssl: "on", ssl_cert_file: cert, ssl_key_file: key, ssl_ca_file: ca, ...settings }
+          : { ssl_cert: cert, ssl_key: key, ssl_ca: ca, ...settings },
       );
     };
 
@@ -85,6 +85,10 @@ for (const kind of ["postgres", "mariadb"] as const) {
       for (const options of ["ssl-mode=REQUIRED", "useSSL=true", "sslmode=require&ssl=false"]) {
         await assertRefused(url(options), /server does not offer/);
       }
+      if (isPostgres) return;
+      // The server blocks a host after too many abandoned handshakes.
+      const aborted = () => rowsOf(server.url, "show global status like 'Aborted_connects'");
+      assertEquals(await aborted(), await aborted());
     });
 
     await t.step("the CA and the host name are checked", async () => {
@@ -92,6 +96,7 @@ for (const kind of ["postgres", "mariadb"] as const) {
       const pem = encodeURIComponent(JSON.stringify(Deno.readTextFileSync(`${directory}/ca.crt`)));
       for (
         const accepted of [
+          url(""),
           url("sslmode=prefer"),
           url("ssl-mode=REQUIRED", "localhost"),
           url("ssl-mode=VERIFY_IDENTITY&ssl-ca=ca.crt"),
@@ -102,7 +107,7 @@ for (const kind of ["postgres", "mariadb"] as const) {
           ...isPostgres ? [url("channel_binding=require")] : [],
         ]
       ) assert(await isEncrypted(accepted), accepted);
-      assert(!await isEncrypted(server.url));
+      assert(!await isEncrypted(url("sslmode=disable")));
       for (const options of ["ssl={}", "sslrootcert=system", "ssl-ca=other.crt"]) {
         await assertRefused(url(options), /private CA needs/);
       }
@@ -112,6 +117,25 @@ for (const kind of ["postgres", "mariadb"] as const) {
       }
       await assertRefused(url("ssl-ca=missing.crt"), /cannot read the file of option "ssl-ca"/);
       await assertRefused(url("ssl-ca=ca.key"), /no certificate/);
+    });
+
+    await t.step("only a URL that insists fails on a server whose TLS is unusable", async () => {
+      // The runtime has no cipher without AEAD.
+      const cipher = "ECDHE-ECDSA-AES128-SHA";
+      await present(
+        "server",
+        isPostgres
+          ? { ssl_max_protocol_version: "TLSv1.2", ssl_ciphers: cipher }
+          : { tls_version: "TLSv1.2", ssl_cipher: cipher },
+      );
+      assert(!await isEncrypted(url("")));
+      await assertRefused(url("sslmode=require"), /TLS failed/);
+      if (!isPostgres) return;
+      const rules = "hostnossl all all 127.0.0.1/32 trust\n";
+      await Deno.writeTextFile(`${directory}/pg_hba.conf`, rules);
+      await present("server");
+      assert(!await isEncrypted(url("")));
+      await Deno.writeTextFile(`${directory}/pg_hba.conf`, rules.replace("nossl", ""));
     });
 
     await t.step("a version 1 certificate cannot be verified", async () => {

@@ -46,6 +46,13 @@ Deno.test("every spelling of a TLS mode counts, and of two the stricter wins", (
   assertEquals(parse("jdbc:mariadb://db/app?user=u&useSsl=true").tls.mode, "verify-full");
 });
 
+Deno.test("by default TLS is used if the server offers it, except on a Unix socket", () => {
+  for (const url of [PG, MY, `${PG}host=db2`]) assertEquals(parse(url).tls.mode, "prefer");
+  for (const url of [`${PG}host=/run/postgresql`, "postgres://u@%2Frun/app", `${MY}socket=/a`]) {
+    assertEquals(parse(url).tls.mode, "disable", url);
+  }
+});
+
 Deno.test("security that cannot be given is refused by name", () => {
   const options = "sslmode=verify sslmode= tls=custom gssencmode=require sslcrl=f ssl-cipher=x " +
     'sslidentity=f sslmod=require slmode=REQUIRED ssl={ ssl={"crl":"x"} tls-version=TLSv1.1 ' +
@@ -74,7 +81,7 @@ Deno.test("PG* variables apply unless the URL overrides them", () => {
   assertEquals(parse(PG, { PGCHANNELBINDING: "require" }).tls.mode, "require");
   assertEquals(parse(`${PG}useSSL=true`, { PGSSLMODE: "verify-full" }).tls.mode, "verify-full");
   assertEquals(parse(`${PG}sslmode=disable`, { PGSSLMODE: "require" }).tls.mode, "disable");
-  assertEquals(parse(MY, { PGSSLMODE: "require" }).tls.mode, "unset");
+  assertEquals(parse(MY, { PGSSLMODE: "require" }).tls.mode, "prefer");
   for (const name of ["PGGSSENCMODE", "PGSSLCRL", "PGSERVICE"]) {
     assertThrows(() => parse(PG, { [name]: "require" }), TypeError, name);
   }

@@ -38,7 +38,7 @@ Deno.test({ name: name + WHY_NO_ETCD, ignore: ignore || WHY_NO_ETCD !== "" }, as
   const verified = `${url}?sslmode=verify-full&sslrootcert=${certificate}`;
   for (
     const queues of [
-      url,
+      `${url}?sslmode=disable`,
       `${url}?sslmode=verify-full`,
       `${verified}.missing`,
       verified.replaceAll("127.0.0.1", "localhost"),
