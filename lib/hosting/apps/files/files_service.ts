@@ -1,13 +1,13 @@
-import { ClusterError, type NodeId } from "../../../base/core/mod.ts";
+import { ClusterError, type NodeId, Semaphore } from "../../../base/core/mod.ts";
 import type { HostNode } from "../../../base/part/mod.ts";
 import type { MemberCalls, ServedCall } from "../../../base/rpc/mod.ts";
 import { ChunkWriter, openStream, type Stream } from "../../../base/streams/mod.ts";
-import { TRANSFER_SILENCE_MS, UPLOADS } from "./limits.ts";
+import { TRANSFER_SILENCE_MS, UPLOADS, WAITING_UPLOADS } from "./limits.ts";
 import { isReleaseFiles } from "./manifest.ts";
 import type { MemberStorage } from "./member_storage.ts";
 import type { FetchOptions, ReleaseFiles } from "./release_store.ts";
 import type { MayReuse } from "./shared_layers.ts";
-import { PeerFault, Transfer } from "./transfer.ts";
+import { PeerFault, Transfer, withKeepalive } from "./transfer.ts";
 
 /** A valid request of `muster.files`, whose table is in `apps/protocol`. */
 export interface FilesRequest {
@@ -49,7 +49,7 @@ export interface ServiceDependencies {
 export class FilesService {
   readonly #dependencies: ServiceDependencies;
   readonly #storage: MemberStorage;
-  #uploads = 0;
+  readonly #uploads = new Semaphore(UPLOADS);
 
   constructor(dependencies: ServiceDependencies, storage: MemberStorage) {
     this.#dependencies = dependencies;
@@ -133,7 +133,7 @@ export class FilesService {
       const mayReuse = (owner: string) =>
         Array.isArray(request.siblings) && request.siblings.includes(owner) &&
         this.#dependencies.mayDeploy(call, owner);
-      await this.#upload(app, files, this.#transferOver(writer, call), mayReuse);
+      await this.#upload(app, files, this.#transferOver(writer, call), mayReuse, call.signal);
     } else {
       await this.#storage.use(app, async ({ store }) => {
         for (const page of await store.pagesOf(files.id)) {
@@ -162,20 +162,21 @@ export class FilesService {
     files: ReleaseFiles,
     transfer: Transfer,
     mayReuse: MayReuse,
+    signal: AbortSignal,
   ): Promise<void> {
-    if (this.#uploads >= UPLOADS) {
-      throw new ClusterError(
-        "OVERLOADED",
-        `${this.#storage.disk.member} is receiving ${UPLOADS} uploads`,
-      );
+    const { member, clock } = this.#storage.disk;
+    if (this.#uploads.waiting >= WAITING_UPLOADS) {
+      throw new ClusterError("OVERLOADED", `${WAITING_UPLOADS} uploads are waiting at ${member}`);
     }
-    this.#uploads++;
-    try {
+    const turn = Promise.withResolvers<void>();
+    const waiting = withKeepalive(clock, () => transfer, () => turn.promise);
+    await this.#uploads.run(async () => {
+      turn.resolve();
+      await waiting;
+      signal.throwIfAborted();
       await this.#storage.receive(app, files, () => transfer, { mayReuse });
       await this.#storage.use(app, (directory) => directory.takeOverLayers(files.id));
-    } finally {
-      this.#uploads--;
-    }
+    });
   }
 }
 

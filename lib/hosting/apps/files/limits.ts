@@ -44,6 +44,8 @@ export const TRANSFER_SILENCE_MS = 20_000;
 export const KEEPALIVE_MS = 4_000;
 /** Uploads that a member receives at once: each holds a list of files in memory. */
 export const UPLOADS = 4;
+/** Uploads that wait for their turn: each holds only a stream. */
+export const WAITING_UPLOADS = 256;
 /** Milliseconds for which files without a release are kept: a failed deploy can then resume. */
 export const UNCLAIMED_MS = 3_600_000;
 /** Milliseconds between two checks for such files, while there are any. */

@@ -8,6 +8,8 @@ export const INDEX_DEPTH = 3;
 export const NAMED_PLATFORMS = 8;
 /** Pulls that a member runs at once: each is a process of about 50 MB. */
 export const PULLS = 4;
+/** Pulls that wait for their turn: each holds only a stream. */
+export const WAITING_PULLS = 256;
 /** Milliseconds between progress checks and reports of a download: a progress bar looks smooth. */
 export const PULL_POLL_MS = 250;
 /** Milliseconds without a byte after which a pull fails: skopeo retries a 429 for 30 s. */

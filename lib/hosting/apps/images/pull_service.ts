@@ -8,6 +8,7 @@ import {
   diskMessageOf,
   type Processes,
   REGISTRY_LOGIN,
+  Semaphore,
   sleep,
 } from "../../../base/core/mod.ts";
 import type { ServedCall } from "../../../base/rpc/mod.ts";
@@ -24,7 +25,7 @@ import {
   withoutCheck,
 } from "../protocol/mod.ts";
 import { ARCHITECTURE } from "./documents.ts";
-import { PULL_POLL_MS, PULLS } from "./limits.ts";
+import { PULL_POLL_MS, PULLS, WAITING_PULLS } from "./limits.ts";
 import type { PullSetting } from "./pull.ts";
 
 /** What a member needs to pull and unpack images. */
@@ -44,6 +45,7 @@ export class PullService {
   readonly #dependencies: ImageDependencies;
   readonly #stopping = new AbortController();
   readonly #running = new Set<Promise<unknown>>();
+  readonly #turns = new Semaphore(PULLS);
 
   /** Loads the code for pulling on first use. */
   constructor(dependencies: ImageDependencies) {
@@ -59,14 +61,17 @@ export class PullService {
     if (order === null || pipe === undefined) return ARCHITECTURE;
     const { member, clock } = await this.#dependencies.files.disk();
     if (!this.#dependencies.isolates) throw notIsolated("An image", [member]);
-    if (this.#running.size >= PULLS) {
-      throw new ClusterError("OVERLOADED", `${member} is pulling ${PULLS} images`);
+    if (this.#turns.waiting >= WAITING_PULLS) {
+      throw new ClusterError("OVERLOADED", `${WAITING_PULLS} pulls are waiting at ${member}`);
     }
     const writer = new ChunkWriter(pipe, pipe.output);
     const finished = new AbortController();
     let latest: PullProgress = { bytes: 0, totalBytes: 0 };
     const stopped = AbortSignal.any([signal, this.#stopping.signal]);
-    const pulled = this.#reuseOrPull(order, stopped, (progress) => latest = progress);
+    const pulled = this.#turns.run(() => {
+      stopped.throwIfAborted();
+      return this.#reuseOrPull(order, stopped, (progress) => latest = progress);
+    });
     this.#running.add(pulled);
     // The reports also keep the stream alive. If it breaks, `signal` ends the pull.
     reportPeriodically(clock, () => writer.write(latest), finished.signal).catch(() => {});

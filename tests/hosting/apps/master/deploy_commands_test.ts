@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { sleep } from "../../../../lib/base/core/mod.ts";
 import type { Run } from "../../../support/cli_harness.ts";
 import { DAEMON, DeployWorld } from "../deploy_world.ts";
 
@@ -120,6 +121,33 @@ Deno.test("an upload moves on from a member that goes silent, whether or not it 
     assertStringIncludes(run.out, `The upload to node${target} failed, trying again`);
     assertEquals(ending(run), [0, "shop: release 1 is live"], run.err);
     assert(world.running.includes("4:v1"));
+  }
+});
+
+Deno.test("simultaneous deploys wait for their turn to upload, however long it takes", async () => {
+  using world = await DeployWorld.of([ACCEPTS]);
+  const desk = world.machines.fileSystem();
+  const read = desk.read.bind(desk);
+  const { clock } = world.process(1);
+  const hashed = new Set<string>();
+  // The second read of a file is its upload, which outlasts the limits on silence.
+  desk.read = async function* (path, limit) {
+    const isUpload = path.endsWith("/large") && hashed.has(path);
+    if (limit > 100_000) hashed.add(path);
+    for await (const bytes of read(path, limit)) {
+      for (let at = 0; at < bytes.length; at += 50_000) {
+        if (isUpload) await sleep(clock, 6_500);
+        yield bytes.subarray(at, at + 50_000);
+      }
+    }
+  };
+  const deploys = [..."abcdefgh"].map((name) => {
+    world.write({ version: "v1" }, { name }, `/${name}`);
+    desk.put(`/${name}/large`, name.repeat(300_000));
+    return world.start(["deploy", `/${name}`]).done;
+  });
+  for (const { code, out, err } of await world.machines.until(Promise.all(deploys))) {
+    assertEquals([code, out.includes("trying again")], [0, false], err);
   }
 });
 
