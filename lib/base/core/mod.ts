@@ -14,7 +14,7 @@
  * | versions of the program and of its data             | `version.ts`, `data_format.ts`    |
  * | the IO interfaces: network, disk, processes, SQL    | `ports/`                          |
  * | retries, timers, signals, limits on rates and tasks | `waiting/`                        |
- * | queues, bounded maps, rolling counts                | `collections/`                    |
+ * | queues, bounded maps, counts, streaks of failures   | `collections/`                    |
  * | JSON: checks, pointers, listings in pages           | `json/`                           |
  * | validating requests                                 | `shapes/`                         |
  * | members' names, tags, states and capabilities       | `members/`                        |
@@ -35,6 +35,7 @@ export * from "./machine_runner.ts";
 export * from "./metric.ts";
 export * from "./random.ts";
 export * from "./version.ts";
+export * from "./collections/failure_streaks.ts";
 export * from "./collections/id_set.ts";
 export * from "./collections/lru.ts";
 export * from "./collections/priority_queue.ts";

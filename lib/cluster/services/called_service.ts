@@ -1,4 +1,4 @@
-import type { Json, NodeId } from "../../base/core/mod.ts";
+import { FailureStreaks, type Json, type NodeId } from "../../base/core/mod.ts";
 import type { CallFailure, CallFollower, OutgoingRequest } from "../../base/rpc/mod.ts";
 import {
   type CircuitBreaker,
@@ -27,6 +27,8 @@ export class CalledService {
   readonly budget: RetryBudget = new RetryBudget();
   /** Its circuit breakers, one per member. */
   readonly breakers: ServiceBreakers = new ServiceBreakers();
+  /** The members whose last calls have failed. They lose calls long before a breaker opens. */
+  readonly streaks: FailureStreaks<NodeId> = new FailureStreaks();
   /** The round-robin counter. */
   turns = 0;
   /** The number of retries so far. */
@@ -54,6 +56,7 @@ export class CalledService {
   forget(node: NodeId): void {
     this.#members.delete(node);
     this.breakers.forget(node);
+    this.streaks.forget(node);
   }
 }
 
@@ -78,6 +81,7 @@ export class CalledMember implements CallFollower {
 
   answered(sentAt: number): void {
     this.#breaker.answered(sentAt);
+    this.#service.streaks.succeeded(this.node);
     this.#service.budget.refund();
   }
 

@@ -73,12 +73,17 @@ export class MemberChooser {
     return unlessLeft(() => this.candidates(service));
   }
 
-  /** Reports a failed attempt to the member's circuit breaker. */
-  failed({ name, breakers, policy }: CalledService, tried: FailedTry, failure: CallFailure): void {
-    const { sentAt, deadline } = failure;
+  /** Reports a failed attempt to the member's circuit breaker, and to its streak. */
+  failed(service: CalledService, tried: FailedTry, { sentAt, deadline }: CallFailure): void {
+    const { name, breakers, streaks, policy } = service;
     const evidence = evidenceOf(tried, deadline - sentAt, policy.timeoutMs);
     const offering = unlessLeft(() => this.offering(name)) ?? [];
-    breakers.failed(tried.node, evidence, sentAt, this.#node.ports.clock.now(), offering);
+    const now = this.#node.ports.clock.now();
+    breakers.failed(tried.node, evidence, sentAt, now, offering);
+    if (evidence === "well") streaks.succeeded(tried.node);
+    else if (evidence !== "nothing" && policy.breaker !== null && offering.includes(tried.node)) {
+      streaks.failed(tried.node, now);
+    }
   }
 
   /**
@@ -125,8 +130,24 @@ export class MemberChooser {
     return this.#lately.returnOf(service);
   }
 
-  /** Chooses a candidate by the call's key, or else by the service's policy. */
+  /** Chooses the candidate that gets a call, and prefers those whose calls succeed. */
   choose(
+    service: CalledService,
+    candidates: readonly NodeId[],
+    key: string | undefined,
+  ): NodeId | undefined {
+    const { streaks, policy } = service;
+    if (!streaks.hasFailing || policy.breaker === null) {
+      return this.#balance(service, candidates, key);
+    }
+    const now = this.#node.ports.clock.now();
+    const chosen = this.#balance(service, streaks.usable(candidates, now), key);
+    if (chosen !== undefined) streaks.sent(chosen, now);
+    return chosen;
+  }
+
+  /** Chooses by the call's key, or else by the service's policy. */
+  #balance(
     service: CalledService,
     candidates: readonly NodeId[],
     key: string | undefined,

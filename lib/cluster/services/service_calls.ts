@@ -105,10 +105,11 @@ export class ServiceCalls implements ServiceChooser {
    */
   localCallsOf(service: string, slots: number): number {
     if (this.#routes.mayHave(service)) return 0;
-    const { breakers, policy: { idempotent, balance = "least" } } = this.#called.get(service);
+    const { breakers, streaks, policy } = this.#called.get(service);
+    const { idempotent, balance = "least" } = policy;
     if (idempotent === true || !breakers.areClosed) return 0;
     if (this.#members.offering(service).length === 1) return Infinity;
-    return balance === "least" ? slots : 0;
+    return balance === "least" && !streaks.isFailing(this.#node.id) ? slots : 0;
   }
 
   /** See `Node.call`. */

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import type { ServicePolicy } from "../../../lib/cluster/services/routing/mod.ts";
+import { memberOfKey, type ServicePolicy } from "../../../lib/cluster/services/routing/mod.ts";
 import { failureOf } from "../../support/local_cluster.ts";
 import { settle } from "../../support/settle.ts";
 import { CallingNode } from "./calling_node.ts";
@@ -146,4 +146,78 @@ Deno.test("failed retries also open a member's breaker", async () => {
     await failed;
   }
   assertEquals((await failureOf(node.services.call("s"))).code, "CIRCUIT_OPEN");
+});
+
+interface Traffic {
+  readonly calls: number;
+  /** Whether a call throws on a member. */
+  readonly throws: (member: string, call: number) => boolean;
+  readonly key?: string;
+  /** The time between calls. */
+  readonly pauseMs?: number;
+}
+
+/** A node that offers the service itself, beside "a" and "b", and makes one call at a time. */
+function offeringToo(policy: ServicePolicy = {}) {
+  const node = calling(policy, "a", "b", "self");
+  let throwsHere = false;
+  node.rpc.registry.handle("s", () => {
+    if (throwsHere) throw new Error("broken");
+    return "self";
+  });
+  async function run({ calls, throws, key, pauseMs = 0 }: Traffic) {
+    const served: string[] = [];
+    for (let number = 0; number < calls; number++) {
+      node.clock.advance(node.clock.time + pauseMs);
+      throwsHere = throws("self", number);
+      const answer = node.services.call("s", null, key === undefined ? {} : { key });
+      for (const [member, [call]] of Object.entries(node.sent())) {
+        if (throws(member, number)) node.fail(member, call!, "HANDLER_FAILED");
+        else node.reply(member, call!, member);
+      }
+      served.push(await answer.then(String, () => "failed"));
+    }
+    return { served, failures: served.filter((each) => each === "failed").length };
+  }
+  return { node, run };
+}
+
+const BROKEN = [
+  { what: "the caller's own member", broken: ["self"] },
+  { what: "a slow caller's own member", broken: ["self"], pauseMs: 120_000 },
+  { what: "two of three members", broken: ["self", "a"] },
+  { what: "a member in a round robin", broken: ["a"], policy: { balance: "round-robin" } as const },
+  { what: "the member of a key", broken: [memberOfKey("k", ["a", "b", "self"])], key: "k" },
+];
+
+for (const { what, broken, policy, ...traffic } of BROKEN) {
+  Deno.test(`calls leave ${what} within a few failures, and return when it heals`, async () => {
+    const { run } = offeringToo(policy);
+    const throws = (member: string) => broken.includes(member);
+    const { failures } = await run({ ...traffic, calls: 300, throws });
+    assert(failures <= (traffic.pauseMs ? 15 : 8 * broken.length), `${failures} calls failed`);
+    const healed = await run({ ...traffic, calls: 40, throws: () => false, pauseMs: 31_000 });
+    assert(healed.served.slice(-6).includes(broken[0]!), healed.served.join());
+  });
+}
+
+Deno.test("a request that fails everywhere ejects nobody", async () => {
+  const { node, run } = offeringToo();
+  await run({ calls: 200, throws: () => true, pauseMs: 10 });
+  await run({ calls: 600, throws: (_, call) => call % 12 < 6, pauseMs: 10 });
+  assertEquals(node.services.stats()[0]?.breakers, []);
+  const { served } = await run({ calls: 30, throws: () => false });
+  assertEquals(served.slice(-3), ["self", "self", "self"]);
+  // The failures of the others do not keep calls on a member that breaks afterwards.
+  await run({ calls: 30, throws: () => true });
+  const later = await run({ calls: 100, throws: (member) => member === "self" });
+  assert(later.failures <= 8, later.served.join());
+});
+
+Deno.test("a failing member gets no direct calls, unless the breaker is disabled", async () => {
+  for (const [policy, directCalls] of [[{}, 0], [{ breaker: null }, 4]] as const) {
+    const { node, run } = offeringToo(policy);
+    await run({ calls: 10, throws: (member) => member === "self" });
+    assertEquals(node.services.localCallsOf("s", 4), directCalls);
+  }
 });

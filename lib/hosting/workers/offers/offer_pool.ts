@@ -1,6 +1,7 @@
 import {
   type Clock,
   ClusterError,
+  FailureStreaks,
   type Json,
   type Millis,
   OUTCOME_UNKNOWN,
@@ -50,7 +51,7 @@ interface WaitingCall {
 
 /**
  * The clients that offer one service through this member, with one shared queue. A call goes to the
- * client with the fewest calls in flight.
+ * client with the fewest calls in flight, unless its calls only fail.
  */
 export class OfferPool implements Swept {
   readonly service: string;
@@ -59,6 +60,7 @@ export class OfferPool implements Swept {
   readonly #offerers = new Set<Offerer>();
   readonly #waiting = new PriorityQueue<WaitingCall>((call) => call);
   readonly #streams = new Map<Pipe, Offerer>();
+  readonly #streaks = new FailureStreaks<Offerer>();
   readonly #sweep: DeadlineSweep<OfferPool>;
 
   constructor(service: string, clock: Clock, calls: ConnectionCalls) {
@@ -112,6 +114,7 @@ export class OfferPool implements Swept {
 
   remove(offerer: Offerer): void {
     this.#offerers.delete(offerer);
+    this.#streaks.forget(offerer);
     offerer.settled.delete(this.#next);
     for (const [pipe, servedBy] of this.#streams) if (servedBy === offerer) this.#drain(pipe);
   }
@@ -158,9 +161,12 @@ export class OfferPool implements Swept {
   }
 
   #inTurn<T>(context: ServedCall, run: (offerer: Offerer) => Promise<T>): Promise<T> {
-    // No client is free while calls are queued, so this cannot overtake them.
-    const free = this.#free();
-    if (free !== undefined) return run(free);
+    const start = (offerer: Offerer): Promise<T> => {
+      if (this.#streaks.hasFailing) this.#streaks.sent(offerer, this.#clock.now());
+      return run(offerer);
+    };
+    const free = this.#waiting.size === 0 ? this.#free() : undefined;
+    if (free !== undefined) return start(free);
     if (this.#waiting.size >= OFFERED_CALLS_WAITING) {
       const reason = `${OFFERED_CALLS_WAITING} calls to "${this.service}" are already queued here`;
       throw new ClusterError("OVERLOADED", reason);
@@ -168,11 +174,12 @@ export class OfferPool implements Swept {
     return new Promise((resolve, reject) => {
       const call: WaitingCall = {
         deadline: context.deadline,
-        start: (offerer) => resolve(run(offerer)),
+        start: (offerer) => resolve(start(offerer)),
         refuse: reject,
       };
       this.#waiting.add(call, priorityOf(context));
       this.#sweep.watch(this, call.deadline);
+      this.#awaitRest();
       context.onAbandoned = (reason) => this.#waiting.delete(call) && reject(reason);
     });
   }
@@ -195,7 +202,7 @@ export class OfferPool implements Swept {
     offerer.running += slots;
     if (pipe !== undefined) this.#streams.set(pipe, offerer);
     try {
-      return await this.#calls.call(connection, {
+      const reply = await this.#calls.call(connection, {
         service,
         body,
         timeoutMs,
@@ -211,7 +218,13 @@ export class OfferPool implements Swept {
         branch: context.branch,
         branchTimeoutMs: context.branchTimeoutMs,
       });
+      this.#streaks.succeeded(offerer);
+      return reply;
     } catch (error) {
+      const hasThrown = error instanceof ClusterError && error.code === "HANDLER_FAILED";
+      if (hasThrown && this.#offerers.has(offerer)) {
+        this.#streaks.failed(offerer, this.#clock.now());
+      }
       if (!connection.isOver) throw error;
       const reason = `The program that served "${service}" closed its connection`;
       throw new ClusterError("WORKER_LOST", reason, { ...OUTCOME_UNKNOWN, cause: error });
@@ -225,13 +238,22 @@ export class OfferPool implements Swept {
   /** The least loaded client that has a free slot. */
   #free(): Offerer | undefined {
     let free: Offerer | undefined;
-    for (const offerer of this.#offerers) {
-      const { running, concurrency, connection } = offerer;
-      if (running >= concurrency || connection.isOver || connection.isClosing) continue;
-      if (offerer.isPassedOver || offerer.isHeld) continue;
-      if (free === undefined || running < free.running) free = offerer;
+    for (const offerer of this.#usable()) {
+      if (!isOpen(offerer) || !hasSlot(offerer)) continue;
+      if (free === undefined || offerer.running < free.running) free = offerer;
     }
     return free;
+  }
+
+  #usable(): Iterable<Offerer> {
+    if (!this.#streaks.hasFailing) return this.#offerers;
+    return this.#streaks.usable([...this.#offerers].filter(isOpen), this.#clock.now(), hasSlot);
+  }
+
+  /** Has the sweep dispatch queued calls when a failing client may get one. */
+  #awaitRest(): void {
+    if (!this.#streaks.hasFailing || this.#waiting.size === 0) return;
+    this.#sweep.watch(this, this.#streaks.nextRestEnd(this.#clock.now()));
   }
 
   /** Dispatches queued calls while clients are free. */
@@ -241,6 +263,7 @@ export class OfferPool implements Swept {
       if (free === undefined) break;
       this.#waiting.take()?.start(free);
     }
+    this.#awaitRest();
     // A leaving node has sent them `bye`, so they get no more calls.
     const isLeaving = [...this.#offerers].every(({ connection }) => connection.isClosing);
     if (isLeaving) this.#refuseAll("SHUTTING_DOWN", "The node is leaving the cluster");
@@ -261,6 +284,15 @@ export class OfferPool implements Swept {
         );
       }
     }
+    if (this.#streaks.hasFailing) this.#next();
     return earliest;
   }
+}
+
+function isOpen({ connection, isPassedOver, isHeld }: Offerer): boolean {
+  return !connection.isOver && !connection.isClosing && !isPassedOver && !isHeld;
+}
+
+function hasSlot({ running, concurrency }: Offerer): boolean {
+  return running < concurrency;
 }

@@ -19,7 +19,7 @@ import {
 } from "../../../base/rpc/mod.ts";
 import { withoutProcessOne } from "../process_setting.ts";
 import type { ProgramPlan, StartVariables } from "../program_options.ts";
-import type { CallNumber, ProgramInput, WorkerNumber } from "../supervision/mod.ts";
+import type { CallNumber, CallOutcome, ProgramInput, WorkerNumber } from "../supervision/mod.ts";
 import { CheckCommand } from "./check_command.ts";
 import { startOf } from "./check_program.ts";
 import type { Codec } from "./codec.ts";
@@ -331,7 +331,7 @@ export class ProgramWorkers implements WorkerHandler {
     if (!this.#calls.handOff(worker, call, checked, this.#host.call)) {
       this.#calls.answered(worker, call, checked);
     }
-    this.input({ type: "answered", worker, call });
+    this.input({ type: "answered", worker, call, outcome: outcomeOf(answer) });
   }
 
   returned(worker: WorkerNumber, numbers: readonly CallNumber[]): void {
@@ -394,4 +394,9 @@ export class ProgramWorkers implements WorkerHandler {
       "warning",
     );
   }
+}
+
+function outcomeOf(answer: Json | ClusterError): CallOutcome | undefined {
+  if (!(answer instanceof ClusterError)) return "succeeded";
+  return answer.code === "HANDLER_FAILED" ? "failed" : undefined;
 }

@@ -1,4 +1,4 @@
-import { type Millis, PriorityQueue } from "../../../base/core/mod.ts";
+import { FailureStreaks, type Millis, PriorityQueue } from "../../../base/core/mod.ts";
 import type { Context } from "./context.ts";
 import type { CallFailureCode, CallNumber, ReturnedCall } from "./interface.ts";
 import type { WorkerProcess } from "./worker_process.ts";
@@ -8,18 +8,20 @@ import type { WorkerProcess } from "./worker_process.ts";
  * one worker warm, and lets the others idle until they are scaled down. With a `service`, only
  * workers that serve it count.
  */
-export function chooseWorker(
+function chooseWorker(
   workers: Iterable<WorkerProcess>,
   service?: string,
 ): WorkerProcess | undefined {
   let chosen: WorkerProcess | undefined;
   for (const worker of workers) {
-    if (!worker.isFree || (service !== undefined && worker.services?.has(service) === false)) {
-      continue;
-    }
+    if (!worker.isFree || !serves(worker, service)) continue;
     if (chosen === undefined || isBefore(worker, chosen)) chosen = worker;
   }
   return chosen;
+}
+
+function serves({ services }: WorkerProcess, service: string | undefined): boolean {
+  return service === undefined || services?.has(service) !== false;
 }
 
 function isBefore(a: WorkerProcess, b: WorkerProcess): boolean {
@@ -30,6 +32,7 @@ function isBefore(a: WorkerProcess, b: WorkerProcess): boolean {
 /** Dispatches calls to workers, and queues them while none is free. */
 export class Dispatcher {
   readonly queue = new CallQueue();
+  readonly streaks = new FailureStreaks<WorkerProcess>();
   readonly #context: Context;
   readonly #workers: ReadonlyMap<number, WorkerProcess>;
   #lastUse = 0;
@@ -42,7 +45,21 @@ export class Dispatcher {
   /** Whether a call would not have to wait. */
   get isFree(): boolean {
     if (this.queue.size < this.#roomAfterPause) return true;
-    return this.queue.size === 0 && chooseWorker(this.#workers.values()) !== undefined;
+    return this.queue.size === 0 && this.#choose() !== undefined;
+  }
+
+  #choose(service?: string): WorkerProcess | undefined {
+    return chooseWorker(this.#usable(service), service);
+  }
+
+  /** Leaves out failing workers, while others serve the service. */
+  #usable(service?: string): Iterable<WorkerProcess> {
+    if (!this.streaks.hasFailing) return this.#workers.values();
+    const ready = [...this.#workers.values()].filter(({ state }) => state === "ready");
+    // Workers with different services can be compared only for one of them.
+    if (service === undefined && ready.some(({ services }) => services !== undefined)) return ready;
+    const serving = ready.filter((worker) => serves(worker, service));
+    return this.streaks.usable(serving, this.#context.now, ({ isFree }) => isFree);
   }
 
   /** The calls that wait for a slot, here or at a worker. */
@@ -94,7 +111,7 @@ export class Dispatcher {
   ): void {
     const isQuick = isPlain && service !== undefined && this.#context.times.isShort(service);
     if (deadline <= this.#context.now) return this.#expired(call);
-    const worker = chooseWorker(this.#workers.values(), service);
+    const worker = this.#choose(service);
     // A worker that lacks some services may be free although calls of those wait.
     if (worker !== undefined && (this.queue.size === 0 || worker.services !== undefined)) {
       return this.#give(worker, call, deadline, service, isQuick);
@@ -134,7 +151,7 @@ export class Dispatcher {
   /** Dispatches queued calls while workers are free. */
   serve(): void {
     while (this.queue.size > 0) {
-      const worker = chooseWorker(this.#workers.values());
+      const worker = this.#choose();
       if (worker === undefined) return this.#sendAhead();
       if (worker.services !== undefined) return this.#serveByService();
       this.#giveNext(worker);
@@ -164,7 +181,7 @@ export class Dispatcher {
   #sendAhead(): void {
     while (this.#context.options.sendsAhead === true && this.queue.isAllQuick) {
       let chosen: WorkerProcess | undefined;
-      for (const worker of this.#workers.values()) {
+      for (const worker of this.#usable()) {
         if (worker.hasRoomAhead && (chosen === undefined || isBefore(worker, chosen))) {
           chosen = worker;
         }
@@ -184,7 +201,7 @@ export class Dispatcher {
   /** Passes over the calls that no free worker serves. */
   #serveByService(): void {
     this.expire();
-    const workerFor = ({ service }: WaitingCall) => chooseWorker(this.#workers.values(), service);
+    const workerFor = ({ service }: WaitingCall) => this.#choose(service);
     while (chooseWorker(this.#workers.values()) !== undefined) {
       const next = this.queue.take((call) => workerFor(call) !== undefined);
       if (next === undefined) return;
@@ -220,6 +237,7 @@ export class Dispatcher {
   ): void {
     worker.isQuick = isQuick;
     worker.lastUsed = ++this.#lastUse;
+    this.streaks.sent(worker, this.#context.now);
     worker.give(call, deadline, service);
   }
 }

@@ -84,6 +84,9 @@ export type OperatorInput =
   /** Like `stop`, for a leaving node, which withdraws the services itself. */
   | { type: "leave" };
 
+/** Whether a handler replied or threw. */
+export type CallOutcome = "succeeded" | "failed";
+
 /** A call that goes back to the queue. */
 export interface ReturnedCall {
   /** The number under which it was dispatched. */
@@ -132,8 +135,8 @@ export type WorkerInput =
   | { type: "adopted"; worker: WorkerNumber; call: CallNumber; deadline: Millis; service: string }
   /** It serves only these of the program's services; `undefined`: all, as at its start. */
   | { type: "serves"; worker: WorkerNumber; services: ReadonlySet<string> | undefined }
-  /** It answered a call. */
-  | { type: "answered"; worker: WorkerNumber; call: CallNumber }
+  /** It answered a call. An error that is not the handler's own has no `outcome`. */
+  | { type: "answered"; worker: WorkerNumber; call: CallNumber; outcome?: CallOutcome | undefined }
   /** It has not started these calls, and never will. */
   | { type: "returned"; worker: WorkerNumber; calls: readonly ReturnedCall[] }
   /** It sent something, so it is alive. */

@@ -132,11 +132,13 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     return worker?.state === "ready" && worker.services?.has(service) !== false;
   }
 
-  /** Whether a worker had a slot without a slow call at the last input. */
+  /** Whether a worker had a slot without a slow call at the last input, and is not avoided. */
   isResponsive(number: WorkerNumber): boolean {
-    const worker = this.#pool.workers.get(number);
-    return worker !== undefined &&
-      worker.calls.countBefore(this.#context.now - LONG_CALL_MS) < worker.concurrency;
+    const { workers } = this.#pool;
+    const worker = workers.get(number);
+    if (worker === undefined) return false;
+    if (workers.size > 1 && this.#dispatcher.streaks.isFailing(worker)) return false;
+    return worker.calls.countBefore(this.#context.now - LONG_CALL_MS) < worker.concurrency;
   }
 
   /** What a `replace` input can name. */
@@ -219,6 +221,10 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     this.#scaling.noteQueue(this.#context.now, waiting);
     if (waiting > 0) this.#dueAt = Math.min(this.#dueAt, this.#growAt);
     if (waiting === 0) return;
+    const { streaks } = this.#dispatcher;
+    if (streaks.hasFailing) {
+      this.#dueAt = Math.min(this.#dueAt, streaks.nextRestEnd(this.#context.now));
+    }
     const { maySkipCalls } = this.#context.options;
     for (const worker of this.#pool.workers.values()) {
       this.#dueAt = Math.min(this.#dueAt, maySkipCalls ? this.#skipAt(worker) : worker.recallAt);
@@ -312,10 +318,13 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
 
   #hear(worker: WorkerProcess, input: WorkerInput): void {
     const { now } = this.#context;
+    const { streaks } = this.#dispatcher;
     switch (input.type) {
       case "answered":
         this.#noteLoad();
         worker.answer(input.call);
+        if (input.outcome === "succeeded") streaks.succeeded(worker);
+        if (input.outcome === "failed") streaks.failed(worker, now);
         this.#skipAfterMs = SKIPPED_CALL_MS;
         this.#dispatcher.serve();
         this.#dueAt = Math.min(this.#dueAt, worker.dueAt);
@@ -350,6 +359,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
         worker.hasRequests = input.hasTickets;
         for (const { service, calls, busyMs } of input.served) {
           worker.answered += calls;
+          streaks.succeeded(worker);
           this.#context.times.record(service, busyMs / calls, calls);
         }
         return this.#setDirectLoad(worker, input.load);
@@ -400,6 +410,7 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
 
   #ended(worker: WorkerProcess, reason: string): void {
     this.#setDirectLoad(worker, 0);
+    this.#dispatcher.streaks.forget(worker);
     worker.loseCalls(`The worker is gone: ${reason}`);
     const slot = this.#pool.slotOf(worker);
     const wasOnTrial = this.#pool.remove(worker);

@@ -308,3 +308,26 @@ Deno.test("a program's answer is the caller's, even if it is an error, and the c
     "all eaten",
   ]);
 });
+
+Deno.test("calls leave a client that only fails, also from the queue, until it heals", async () => {
+  const { clock, ended, program, call } = member();
+  const [broken, healthy] = [program(), program()];
+  for (const each of [broken, healthy]) each.offer();
+  const answerBroken = async (reply: object) => {
+    for (let calls = broken.take(); calls.length > 0; calls = broken.take()) {
+      for (const { id } of calls) broken.link.receive({ id, ...reply } as never);
+      await settle();
+    }
+  };
+  for (let number = 0; number < 60; number++) call(number, 60_000);
+  for (let round = 0; round < 20; round++) {
+    await answerBroken({ type: "error", code: "HANDLER_FAILED", message: "", retryable: false });
+    healthy.answer(healthy.take()[0]);
+    await settle();
+  }
+  assertEquals(ended.length, 20 + 5);
+  // The healthy client stays busy, so only a timer can give the other its next call.
+  clock.advance(clock.time + 5_000);
+  await answerBroken({ type: "reply", body: "done" });
+  assertEquals(ended.length, 59);
+});

@@ -1,5 +1,6 @@
-import { assertEquals } from "@std/assert";
-import { Program } from "../../../../lib/hosting/workers/supervision/mod.ts";
+import { assert, assertEquals } from "@std/assert";
+import { sum } from "../../../../lib/base/core/mod.ts";
+import { Program, type ProgramInput } from "../../../../lib/hosting/workers/supervision/mod.ts";
 import { OPTIONS } from "./options.ts";
 import { judgeMemory } from "../../../../lib/hosting/workers/supervision/program.ts";
 
@@ -65,4 +66,52 @@ Deno.test("an unhealthy worker is shown as failing, but keeps running and stays 
     assertEquals(effectsOf(600_001, "health"), ["tell"]);
     assertEquals(program.view(600_001).workers[0]?.state, "ready");
   }
+});
+
+/** Two workers get calls. Worker 1 answers in 1 ms, and worker 2 succeeds in 100 ms. */
+function twoWorkers() {
+  const program = new Program({ ...OPTIONS, workers: [2, 2], queue: 256 }, { next: () => 0.5 });
+  let now = 0;
+  let lastCall = 0;
+  const answers = new Map<number, { at: number; worker: number }>();
+  const feed = (input: ProgramInput) => {
+    for (const effect of program.handle(now, input)) {
+      if (effect.type !== "dispatch") continue;
+      const { call, worker } = effect;
+      answers.set(call, { at: now + (worker === 1 ? 1 : 100), worker });
+    }
+  };
+  feed({ type: "start" });
+  for (const worker of [1, 2]) feed({ type: "ready", worker });
+  /** Makes calls at once, and returns how many of them worker 1 got. */
+  return (calls: number, outcome: "failed" | "succeeded"): number => {
+    for (let count = 0; count < calls; count++) {
+      feed({ type: "call", call: ++lastCall, deadline: now + 60_000, service: "a" });
+    }
+    let atFirst = 0;
+    while (answers.size > 0) {
+      now++;
+      if (now >= (program.nextDeadline() ?? Infinity)) feed({ type: "tick" });
+      for (const [call, { at, worker }] of [...answers]) {
+        if (at > now) continue;
+        answers.delete(call);
+        if (worker === 1) atFirst++;
+        feed({ type: "answered", worker, call, outcome: worker === 1 ? outcome : "succeeded" });
+      }
+    }
+    return atFirst;
+  };
+}
+
+Deno.test("single calls leave a worker that only fails, although it was used last", () => {
+  const run = twoWorkers();
+  const failures = sum(Array.from({ length: 200 }, () => run(1, "failed")));
+  assertEquals(failures, 3);
+});
+
+Deno.test("a worker that fails at once does not empty the queue, and serves once it heals", () => {
+  const run = twoWorkers();
+  const failures = run(100, "failed");
+  assert(failures <= 12, `${failures} calls failed`);
+  assert(run(200, "succeeded") > 140);
 });
