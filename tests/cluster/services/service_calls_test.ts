@@ -153,6 +153,7 @@ Deno.test("calls with one key go to one member, and without it to the next in it
 
 Deno.test("a member that loses calls is skipped for a while, and if all are, calls fail at once", async () => {
   const node = new CallingNode("a", "b");
+  node.offering = ["a"];
   for (let call = 0; call < 20; call++) {
     const failed = failureOf(node.services.call("s", null, { key: "k" }));
     node.cut(node.only().node);
@@ -167,7 +168,7 @@ Deno.test("a member that loses calls is skipped for a while, and if all are, cal
     node.cut(asked);
     await failed;
   }
-  assertEquals(lost.size, 1);
+  assertEquals([...lost], ["b"]);
   const { code, retryable, details } = await failureOf(node.services.call("s"));
   assertEquals([code, retryable, details], ["CIRCUIT_OPEN", true, { retryAfterMs: 5_000 }]);
   node.onChange.emit({ member: { id: "a", state: "dead", services: [] } });
