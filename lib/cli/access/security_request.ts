@@ -1,38 +1,20 @@
-import {
-  CALL_TIMEOUT_MS,
-  ClusterError,
-  type Json,
-  type JsonObject,
-  retry,
-} from "../../base/core/mod.ts";
+import { ClusterError, type Json, type JsonObject } from "../../base/core/mod.ts";
 import type { ReplyIn } from "../../base/core/shapes/mod.ts";
-import { Doubt, mayBeDone } from "../../cluster/state/access/mod.ts";
-import { ELECTION_RETRY_MS } from "../limits.ts";
+import { Doubt } from "../../cluster/state/access/mod.ts";
 import {
   type ADMIN_OPERATIONS,
   SECURITY,
   type SecurityRequest,
 } from "../../cluster/security/rules/operations/mod.ts";
-import { type ClusterAccess, type ClusterTarget, withConnection } from "./with_client.ts";
-
-/** The errors of an election, or of a member that stops or fails. */
-export const ELECTION_CODES: ReadonlySet<string> = new Set([
-  "NO_QUORUM",
-  "NOT_MASTER",
-  "UNREACHABLE",
-  "SHUTTING_DOWN",
-]);
+import { askThroughElection, type RetryTerms } from "./through_election.ts";
+import type { ClusterAccess, ClusterTarget } from "./with_client.ts";
 
 /** A request to a service that only secured members have. */
-export interface SecuredRequest {
+export interface SecuredRequest extends RetryTerms {
   readonly service: string;
   readonly body: Json;
   /** What an open cluster cannot do. */
   readonly lack: string;
-  /** Whether it may take effect twice. Otherwise it is sent again only after a certain refusal. */
-  readonly isRepeatable: boolean;
-  /** For all attempts together. Default: one call's timeout, after connecting. */
-  readonly wholeMs?: number | undefined;
 }
 
 /**
@@ -64,22 +46,7 @@ export async function askSecured(
   request: SecuredRequest,
   doubt: Doubt = new Doubt(),
 ): Promise<JsonObject> {
-  const { clock } = target.ports;
-  const deadline = clock.now() + (request.wholeMs ?? CALL_TIMEOUT_MS);
-  const attempt = (failures: number) => {
-    const wholeMs = failures === 0
-      ? request.wholeMs
-      : Math.max(1, Math.ceil(deadline - clock.now()));
-    return withConnection(target, (access) => askOnce(access, request), { wholeMs });
-  };
-  const shouldRetry = (thrown: unknown) => {
-    const error = ClusterError.from(thrown);
-    if (!ELECTION_CODES.has(error.code)) return false;
-    if (!request.isRepeatable) return !mayBeDone(error);
-    doubt.isUnknown ||= mayBeDone(error);
-    return true;
-  };
-  return await retry(clock, attempt, { pauseMs: ELECTION_RETRY_MS, deadline, shouldRetry });
+  return await askThroughElection(target, request, doubt, (access) => askOnce(access, request));
 }
 
 async function askOnce(

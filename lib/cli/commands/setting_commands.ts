@@ -3,10 +3,16 @@ import { EXIT } from "../exit_code.ts";
 import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import { parseBody } from "../arguments/json_body.ts";
 import { formatTable, jsonLine, jsonLines, paletteFor, sanitize } from "../terminal/mod.ts";
-import { type ClusterAccess, withClient } from "../access/with_client.ts";
+import { askThroughElection } from "../access/through_election.ts";
+import {
+  type ClusterAccess,
+  type ClusterTarget,
+  targetOf,
+  withClient,
+} from "../access/with_client.ts";
 import { policyOf } from "../../messaging/client/surveys/mod.ts";
-import type { Json, JsonObject } from "../../base/core/mod.ts";
-import type { KeyValue } from "../../cluster/state/access/mod.ts";
+import type { Json } from "../../base/core/mod.ts";
+import { Doubt, type KeyValue } from "../../cluster/state/access/mod.ts";
 import { askState } from "../../messaging/client/mod.ts";
 
 /** What differs between `muster policy` and `muster route`. */
@@ -37,11 +43,7 @@ function setCommand({ noun, setDetails, setExample }: SettingWords): Command {
     async run(args, context) {
       const [service = "", text = ""] = args.positionals;
       const policy = parseBody(text, noun);
-      await withClient(
-        args,
-        context,
-        (access) => changePolicy(access, noun, { op: "set", service, [noun]: policy }),
-      );
+      await changePolicy(targetOf(args, context), noun, { op: "set", service, [noun]: policy });
       const { output } = context;
       output.out(
         args.isOn("json") ? jsonLine({ service, [noun]: policy }) : `Set for ${sanitize(service)}`,
@@ -126,11 +128,7 @@ function delCommand({ noun }: SettingWords): Command {
     arguments: [1, 1],
     async run(args, context) {
       const [service = ""] = args.positionals;
-      const deleted = await withClient(
-        args,
-        context,
-        (access) => changePolicy(access, noun, { op: "del", service }),
-      );
+      const deleted = await changePolicy(targetOf(args, context), noun, { op: "del", service });
       const { output } = context;
       const name = sanitize(service);
       if (args.isOn("json")) output.out(jsonLine({ service, deleted }));
@@ -164,13 +162,14 @@ async function allPolicies(access: ClusterAccess, prefix: string): Promise<Polic
   return policies;
 }
 
-/** Changes a policy, and returns whether anything changed. */
-async function changePolicy(
-  { client, timeoutMs }: ClusterAccess,
-  noun: string,
-  body: JsonObject,
-): Promise<boolean> {
-  const request = { service: `muster.${noun}`, body: body as Json, timeoutMs };
-  const answer = await client.call(request) as { changed?: Json };
-  return answer.changed === true;
+/** Changes a policy, and returns whether anything changed, or may have in an earlier attempt. */
+async function changePolicy(target: ClusterTarget, noun: string, body: Json): Promise<boolean> {
+  const doubt = new Doubt();
+  const answer = await askThroughElection(
+    target,
+    { isRepeatable: true, wholeMs: target.timeoutMs },
+    doubt,
+    ({ client, timeoutMs }) => client.call({ service: `muster.${noun}`, body, timeoutMs }),
+  ) as { changed?: Json };
+  return answer.changed === true || doubt.isUnknown;
 }

@@ -8,7 +8,8 @@ import {
   type SecretsRequest,
   type SecretsSet,
 } from "../../hosting/secrets/mod.ts";
-import { askSecured, ELECTION_CODES } from "../access/security_request.ts";
+import { askSecured } from "../access/security_request.ts";
+import { ELECTION_CODES } from "../access/through_election.ts";
 import { targetOf } from "../access/with_client.ts";
 import { timeoutOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";

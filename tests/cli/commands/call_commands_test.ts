@@ -166,3 +166,16 @@ Deno.test("services and stats tell what each member counts, and who did not answ
   const document = JSON.parse((await runWith(["services", "greet", "--json"], answer)).out);
   assertEquals([document.service, document.policy, document.members.length], ["greet", null, 1]);
 });
+
+Deno.test("a change of a policy or route is repeated if its reply was lost", async () => {
+  const lost = refusal("UNREACHABLE", "The master has gone");
+  const changes = [
+    { args: ["policy", "set", "greet", "{}"], says: "Set for greet" },
+    { args: ["route", "del", "greet"], says: "Deleted the route for greet" },
+  ];
+  for (const { args, says } of changes) {
+    const answers = [lost, { body: { changed: false } }];
+    const run = await runWith(args, () => answers.shift());
+    assertEquals([run.code, run.out, run.asked.length], [0, says, 2]);
+  }
+});
