@@ -131,10 +131,10 @@ Deno.test("simultaneous deploys wait for their turn to upload, however long it t
   const { clock } = world.process(1);
   const hashed = new Set<string>();
   // The second read of a file is its upload, which outlasts the limits on silence.
-  desk.read = async function* (path, limit) {
+  desk.read = async function* (path) {
     const isUpload = path.endsWith("/large") && hashed.has(path);
-    if (limit > 100_000) hashed.add(path);
-    for await (const bytes of read(path, limit)) {
+    hashed.add(path);
+    for await (const bytes of read(path)) {
       for (let at = 0; at < bytes.length; at += 50_000) {
         if (isUpload) await sleep(clock, 6_500);
         yield bytes.subarray(at, at + 50_000);
