@@ -354,6 +354,17 @@ function composeParts(
     isOfferedElsewhere: (service) =>
       node.phase === "member" &&
       membership.directory.offering(service).some((id) => id !== node.id),
+    peers: {
+      alive: () =>
+        membership.members().flatMap(({ id, state }) =>
+          state === "alive" && id !== node.id ? id : []
+        ),
+      isTrusted: (id) => consensus.electorate.mayVote(id),
+      call: (id, service, body, timeoutMs) => rpc.client.call(id, { service, body, timeoutMs }),
+    },
+  });
+  membership.onChange.subscribe(({ type, member: { id } }) => {
+    if ((type === "joined" || type === "alive") && id !== node.id) workers.memberReturned(id);
   });
   const hold = new Hold(node, consensus, state, rpc.client);
   const absent = () => bootstrap.former.absent;

@@ -44,8 +44,8 @@ export const stopCommand: Command = {
   ],
   flags: [GROUP_FLAG, PROJECT_FLAG, NODE_FLAG, ...CLIENT_FLAGS],
   details: "Calls in flight finish. Queued calls are rejected, and their callers try other " +
-    "members. The program stays stopped, also across deploys, secret changes, restores, moves and " +
-    "failovers, until muster start or until its node restarts.",
+    "members. The program stays stopped until muster start, also across restarts of its node, " +
+    "deploys, restores, moves and failovers. A member that is down follows when it returns.",
   examples: [
     ["muster stop greet", "on all members that run it"],
     ["muster stop greet --node node2", "on one member only"],

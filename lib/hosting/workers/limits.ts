@@ -2,6 +2,12 @@
 
 /** Programs per node: the same as services, since each but a daemon offers at least one. */
 export const PROGRAMS = 64;
+/** Programs whose last `stop` or `start` a member keeps: also those that wait to return to it. */
+export const STANDING_ORDERS = 1_024;
+/** Bytes of the file with those, each of which has a name three times. */
+export const STANDING_ORDERS_BYTES = 4 * 1_024 * 1_024;
+/** Milliseconds for which a member that does not answer delays the programs of one that returns. */
+export const ORDER_EXCHANGE_MS = 2_000;
 /** Replicas of one program. The release table lists the member of each. */
 export const REPLICAS = 64;
 /** Entries in one program's `mounts`. Each adds some milliseconds to every start. */

@@ -258,6 +258,8 @@ export interface SwitchOptions {
   readonly trial?: boolean;
   /** All web programs of the application's release. */
   readonly sites?: readonly Site[];
+  /** Whether a program that is left out only waits, and so keeps its operator's last order. */
+  readonly willReturn?: (program: string, isStopped: boolean) => boolean;
   /** Cancels the trial, which then counts as failed. */
   readonly signal?: AbortSignal | undefined;
 }

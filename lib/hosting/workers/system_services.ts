@@ -1,4 +1,7 @@
-/** Declares `muster.serving`, for operators, and `muster.direct`, for calls that skip the node. */
+/**
+ * Declares `muster.serving`, for operators, `muster.orders`, for members that have missed one of
+ * their orders, and `muster.direct`, for calls that skip the node.
+ */
 import {
   ClusterError,
   type Json,
@@ -7,17 +10,21 @@ import {
   SERVICE_NAME_CHARACTERS,
 } from "../../base/core/mod.ts";
 import {
+  array,
+  boolean,
   integer,
   matching,
   nonEmptyString,
+  object,
   openObject,
   reply,
   type RequestOf,
+  singleService,
   tableService,
   unchecked,
 } from "../../base/core/shapes/mod.ts";
 import type { ProgramView } from "../../base/wire/mod.ts";
-import { LOG_ANSWER_LINES, LOG_WAIT_MS } from "./limits.ts";
+import { LOG_ANSWER_LINES, LOG_WAIT_MS, STANDING_ORDERS } from "./limits.ts";
 import type { GroupView, LinesRead } from "./views.ts";
 
 /** The fields with which a request names what it acts on. */
@@ -42,14 +49,20 @@ interface ProgramLookup {
   findGroup(name: string): { view(): ProgramView }[];
 }
 
+/** The limit of a `Date`, which leaves room to count on from it. */
+const LATEST_TIME = 8.64e15;
+
 const name = nonEmptyString(SERVICE_NAME_CHARACTERS);
 const target = { app: unchecked(), program: name, group: name };
 /** Logs may contain anything, so only `ps` is open to viewers. */
 const operate = [{ description: "`operate`, or `deploy` for its `app`", needs: needsToOperate }];
 
-/** For one program, or for those of a group in their order. The reply comes when it is done. */
+/**
+ * For one program, or for those of a group in their order. The reply comes when it is done. An
+ * order for all members has `sharedAt`: when it was given, in Unix milliseconds.
+ */
 const order = {
-  request: openObject({}, target),
+  request: openObject({}, { ...target, sharedAt: integer(0, LATEST_TIME) }),
   reply: reply<{ program: ProgramView } | { programs: ProgramView[] }>(),
   rights: operate,
 };
@@ -91,6 +104,19 @@ export type ServingRequest = RequestOf<typeof SERVING_SERVICE>;
 
 /** Its reply. */
 export type ServingReply = Awaited<ReturnType<(typeof SERVING_SERVICE)["call"]>>;
+
+/** An operator's `stop` or `start` for all members, and when it was given, in Unix milliseconds. */
+export type SharedOrder = {
+  readonly program: string;
+  readonly isStopped: boolean;
+  readonly at: number;
+};
+
+/** @internal Takes the caller's last shared order for each program, and returns the callee's. */
+export const ORDERS_SERVICE = singleService("muster.orders", { from: "member" }, {
+  request: array(object({ program: name, isStopped: boolean, at: integer(0) }), STANDING_ORDERS),
+  reply: reply<SharedOrder[]>(),
+});
 
 /** A client must not be able to point a worker at another program's socket. */
 const socket = matching('"muster-" and 32 hexadecimal digits', /^muster-[\da-f]{32}$/);

@@ -5,6 +5,7 @@ import {
   type Metric,
   type Millis,
   NO_NEEDS,
+  type NodeId,
   OPERATE_NEEDS,
   type Processes,
   type Timer,
@@ -29,11 +30,19 @@ import type {
   ServedProgram,
   SwitchOptions,
 } from "./program_options.ts";
-import type { AcquireLock, CallForWorker, Programs, ReadPlans } from "./programs/mod.ts";
+import type {
+  AcquireLock,
+  CallForWorker,
+  OrderPeers,
+  Programs,
+  ReadPlans,
+  StandingOrders,
+} from "./programs/mod.ts";
 import {
   checkScope,
   DIRECT_SERVICE,
   type DirectRequest,
+  ORDERS_SERVICE,
   SERVING_SERVICE,
   type ServingReply,
   type ServingRequest,
@@ -63,6 +72,8 @@ export interface WorkerHooks {
   readonly readPlans: () => ReadPlans | undefined;
   /** Whether another member offers a service. */
   readonly isOfferedElsewhere: (service: string) => boolean;
+  /** The members with which it exchanges operators' orders. */
+  readonly peers: OrderPeers;
 }
 
 /**
@@ -75,6 +86,9 @@ export class Workers implements Part {
   /** Serves operator requests, and those of the direct path. */
   readonly services: SystemServices = {
     ...SERVING_SERVICE.offer((request) => this.#answer(request)),
+    ...ORDERS_SERVICE.offer(async (orders, { from }: ServedCall) =>
+      (await this.#orders)?.hear(String(from), orders) ?? []
+    ),
     ...DIRECT_SERVICE.offer((request, call: ServedCall) => this.#answerDirect(request, call)),
   };
   /** Offers from clients, whose rights are checked later per service, and configuration reloads. */
@@ -102,6 +116,7 @@ export class Workers implements Part {
   readonly #leases: LockingPart;
   #recovery: Timer | undefined;
   #processes: Promise<Processes> | undefined;
+  #orders: Promise<StandingOrders> | undefined;
   #programs: Programs | undefined;
   #offers: ClientOffers | undefined;
   #direct: DirectPath | undefined;
@@ -130,13 +145,20 @@ export class Workers implements Part {
   }
 
   preload(): Promise<unknown> {
-    this.#node.ports.loadProcesses?.(() => {});
+    const { ports } = this.#node;
+    ports.loadProcesses?.(() => {});
+    if (ports.store?.directory !== undefined) ports.loadFileSystem?.(() => {});
     return Promise.all([
       import("./configuration/mod.ts"),
       import("./direct/mod.ts"),
       import("./offers/mod.ts"),
       import("./programs/mod.ts"),
     ]);
+  }
+
+  /** Called for a member that is new here, or was down or cut off. */
+  memberReturned(member: NodeId): void {
+    void this.#orders?.then((orders) => orders.remind(member));
   }
 
   /** See `Node.serve`. */
@@ -153,6 +175,7 @@ export class Workers implements Part {
    */
   async run(plan: ProgramPlan): Promise<ServedProgram> {
     const programs = await this.#load();
+    await (await this.#orders)?.catchUp([plan.name]);
     this.#checkStaying();
     return await programs.run(plan);
   }
@@ -344,12 +367,14 @@ export class Workers implements Part {
   };
 
   async #load(): Promise<Programs> {
-    const { Programs } = await import("./programs/mod.ts");
+    const { Programs, StandingOrders } = await import("./programs/mod.ts");
     const processes = await this.processes();
+    const orders =
+      await (this.#orders ??= new StandingOrders(this.#node, this.#hooks.peers).load());
     const { registry } = this.#rpc;
     const call = this.#callForWorker;
     const lock: AcquireLock = (name, options) => this.#leases.lock(name, options);
-    return this.#programs ??= new Programs(this.#node, processes, registry, call, lock);
+    return this.#programs ??= new Programs(this.#node, processes, registry, call, lock, orders);
   }
 
   async #offered(): Promise<ClientOffers> {

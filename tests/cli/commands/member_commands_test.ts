@@ -145,7 +145,7 @@ function running(programs: Readonly<Record<string, string[]>>, done: Answer = ()
 /** What members were asked to do, beside telling what they run. */
 function ordersIn(asked: readonly Message[]): unknown[] {
   return asked.filter(({ type }) => type === "call").flatMap(({ node, body }) => {
-    const { op, ...about } = body as Record<string, unknown>;
+    const { op, sharedAt: _sharedAt, ...about } = body as Record<string, unknown>;
     return op === "ps" ? [] : [[Number(String(node).slice(-3)), op, ...Object.values(about)]];
   });
 }

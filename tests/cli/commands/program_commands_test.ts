@@ -64,10 +64,12 @@ Deno.test("an operation waits for a member that pauses, unless that takes the ot
 });
 
 Deno.test("each program operation sends its request and prints one line per member", async () => {
+  // The virtual time at which the members have said what they run.
+  const sharedAt = 30;
   const table: [typed: string, order: object, done: string][] = [
-    ["start x", { op: "start", program: "x" }, "x is started"],
-    ["stop x", { op: "stop", program: "x" }, "x is stopped"],
-    ["restart --group g", { op: "restart", group: "g" }, "group g is restarted"],
+    ["start x", { op: "start", program: "x", sharedAt }, "x is started"],
+    ["stop x", { op: "stop", program: "x", sharedAt }, "x is stopped"],
+    ["restart --group g", { op: "restart", group: "g", sharedAt }, "group g is restarted"],
     ["reload x", { op: "reload", program: "x" }, "x is reloaded"],
     [
       "scale x 1..3",

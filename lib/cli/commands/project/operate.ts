@@ -1,15 +1,17 @@
 /** `muster stop --project`, `start` and `restart`: the same as for each program, but in order. */
-import { CALL_TIMEOUT_MAX_MS, ClusterError } from "../../../base/core/mod.ts";
+import { CALL_TIMEOUT_MAX_MS, ClusterError, messageOf } from "../../../base/core/mod.ts";
 import type { AppView } from "../../../hosting/apps/protocol/mod.ts";
 import {
   membersWith,
   operateMembers,
   UnknownProgram,
 } from "../../../messaging/client/surveys/mod.ts";
+import { cronName } from "../../../messaging/queues/protocol/mod.ts";
 import { withClient } from "../../access/with_client.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { CommandContext } from "../../context.ts";
 import { awaitReady } from "../apps/mod.ts";
+import { withQueues } from "../queues/queue_access.ts";
 import { checkRunnable, finishStep, type ProjectRun, runOnProject } from "./project_run.ts";
 
 const DONE = { stop: "stopped", start: "started", restart: "restarted" } as const;
@@ -29,6 +31,7 @@ export function operateProject(
     if (op !== "stop") apps.reverse();
     run.remaining.push(...apps.map(({ name }) => name));
     const skipped: ClusterError[] = [];
+    if (op === "stop") await operateSchedules(run, op);
     for (const app of apps) {
       try {
         await operateApp(run, app, op);
@@ -39,10 +42,9 @@ export function operateProject(
         skipped.push(ClusterError.from(error));
       }
     }
+    if (op === "start") await operateSchedules(run, op);
     if (skipped.length > 0) throw skipped[0];
-    if (op !== "stop") return DONE[op];
-    run.session.warn(run.apps.flatMap(cronWarnings));
-    return `stopped until muster start --project ${project}, or until a node restarts`;
+    return op === "stop" ? `stopped until muster start --project ${project}` : DONE[op];
   });
 }
 
@@ -84,9 +86,22 @@ function supervisedPrograms({ name, placement }: AppView): string[] {
   return placement.filter(({ mode }) => mode !== "cron").map(({ program }) => `${name}/${program}`);
 }
 
-function cronWarnings({ name, cron, maintenance }: AppView): string[] {
-  if (cron === undefined || maintenance) return [];
-  return [
-    `The cron programs of ${name} keep their schedules: muster maintenance ${name} holds them`,
-  ];
+/** Pauses or resumes the schedules of the programs with `cron`, which a deploy token may not do. */
+async function operateSchedules(run: ProjectRun, op: "stop" | "start"): Promise<void> {
+  const { session, args, context } = run;
+  const done = op === "stop" ? "paused" : "resumed";
+  for (const { name, placement } of run.apps) {
+    for (const { program } of placement.filter(({ mode }) => mode === "cron")) {
+      await withQueues(args, context, async (client) => {
+        const schedule = client.schedule(cronName(name, program));
+        if (op === "stop") await schedule.pause();
+        else if ((await schedule.show()).paused) await schedule.resume();
+        else return;
+        session.say(`${name}/${program}: its schedule is ${done}`);
+      }).catch((error) => {
+        if (ClusterError.from(error).code !== "FORBIDDEN") throw error;
+        session.warn([`The schedule of ${name}/${program} is not ${done}: ${messageOf(error)}`]);
+      });
+    }
+  }
 }

@@ -38,11 +38,7 @@ export function commandOf({ prepare, flags = [], ...command }: QueueCommand): Co
     flags: [...flags, ...CLIENT_FLAGS],
     async run(args, context) {
       const action = await prepare(args.positionals[0] ?? "", args, context);
-      const ports = context.ports();
-      const withinMs = timeoutOf(args);
-      await using connection = await FailoverClient.connect(ports, membersOf(args), { withinMs });
-      const client = new QueueClient(ports, remoteQueues(connection), withinMs ?? CALL_TIMEOUT_MS);
-      const report = await action(client).catch((error) => {
+      const report = await withQueues(args, context, action).catch((error) => {
         throw error instanceof ClusterError && error.code === "BAD_REQUEST"
           ? new UsageError(error.message)
           : error;
@@ -53,6 +49,18 @@ export function commandOf({ prepare, flags = [], ...command }: QueueCommand): Co
       return EXIT.done;
     },
   };
+}
+
+/** Connects to the cluster in a command's flags, runs `use`, and disconnects. */
+export async function withQueues<Result>(
+  args: ParsedArguments,
+  context: CommandContext,
+  use: (client: QueueClient) => Promise<Result>,
+): Promise<Result> {
+  const ports = context.ports();
+  const withinMs = timeoutOf(args);
+  await using connection = await FailoverClient.connect(ports, membersOf(args), { withinMs });
+  return await use(new QueueClient(ports, remoteQueues(connection), withinMs ?? CALL_TIMEOUT_MS));
 }
 
 /** A table that fits the terminal. Its cells may hold users' text. */

@@ -164,11 +164,14 @@ export class LocalApp {
     await this.maintenance.follow(releasesOf(deployment, this.state.running));
     signal.throwIfAborted();
     const sites = deployment ? this.#plans.sites(deployment, plans, !this.state.isUntrusted) : [];
-    if (obstacle && !this.#plans.isSpare(deployment)) this.#keepOverrides();
+    const isWaiting = obstacle !== undefined && !this.#plans.isSpare(deployment);
+    if (isWaiting) this.#keepOverrides();
+    const willReturn = (program: string, isStopped: boolean) =>
+      isWaiting || (isStopped && this.#isDrainedOf(program, deployment));
     const [before, after] = [this.#active, deployment && plans[0] ? [deployment.release] : []];
     this.#active = [...before, ...after];
     const become = () =>
-      this.#dependencies.workers.become(this.name, plans, { trial, signal, sites });
+      this.#dependencies.workers.become(this.name, plans, { trial, signal, sites, willReturn });
     this.#coming = deployment && plans[0] ? this.#plans.placed(deployment) : [];
     await this.relays.during(deployment?.release, become).catch(async (error) => {
       if (runsHere) await this.#plans.setup.forgetIfUnchanged(deployment.release).catch(() => {});
@@ -187,6 +190,12 @@ export class LocalApp {
     this.sites.updateProxy();
     await Promise.all([this.#dependencies.save(), this.maintenance.follow(releasesOf(deployment))]);
     if (runsHere) await this.#plans.setup.finish(deployment.release);
+  }
+
+  /** Whether this member lacks a program, named as `APP/NAME`, only until its drain ends. */
+  #isDrainedOf(program: string, deployment: Deployment | null): boolean {
+    const { drained } = deployment?.placement?.[program.slice(this.name.length + 1)] ?? {};
+    return drained?.includes(this.#dependencies.node.id) === true;
   }
 
   /** A stop or scale outlasts the programs' wait for a volume, as during a restore. */

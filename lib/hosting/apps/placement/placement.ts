@@ -62,7 +62,7 @@ export interface ProgramPlacement {
   readonly lostOn?: readonly NodeId[];
   /**
    * Set while an operator has stopped it on all members that have it, which are listed. Any other
-   * member starts with it stopped. On these, the stop ends when the node restarts.
+   * member starts with it stopped. These keep their own record of the stop.
    */
   readonly stoppedOn?: readonly NodeId[];
 }

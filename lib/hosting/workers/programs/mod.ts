@@ -6,6 +6,7 @@
  * | a node's programs; preflight checks | `programs.ts`, `check_program.ts`            |
  * | their versions; replacing those     | `program_versions.ts`, `program_switches.ts` |
  * | operators' orders to one program    | `program_handle.ts`                          |
+ * | keeping and sharing those           | `standing_orders.ts`                         |
  * | names and conflicts between owners  | `plan_owners.ts`                             |
  * | what is reported about them         | `program_status.ts`                          |
  * | one program and its status          | `running_program.ts`, `program_view.ts`      |
@@ -53,6 +54,7 @@ export { oneOffEnvironment } from "./one_off.ts";
 export type { ProgramChanges } from "./program_changes.ts";
 export { Programs } from "./programs.ts";
 export type { OperatedProgram, OperatedPrograms, ProgramOrder } from "./serving_requests.ts";
+export { type OrderPeers, StandingOrders } from "./standing_orders.ts";
 export type { AcquireLock } from "./program_group.ts";
 export type { WebPorts } from "./web_host.ts";
 export type { CallForWorker } from "./worker_calls.ts";

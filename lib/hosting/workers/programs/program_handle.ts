@@ -22,7 +22,7 @@ export function programHandle(
   owner: ProgramOwner,
 ): ServedProgram & OperatedProgram {
   const { name } = last.plan;
-  const { versionsOf, settled, node, processes } = host;
+  const { versionsOf, settled, node, processes, orders } = host;
   const current = () => last = owner.latest() ?? last;
   const order: OperatedProgram["order"] = async (order) => {
     const { idle, stoppedBy, plan } = current();
@@ -44,8 +44,14 @@ export function programHandle(
     // on only one member at a time, is elsewhere, and the order has then done nothing here.
     if (order !== "start" && idle !== "waiting") node.events.emit(doneEvent(name, order));
   };
+  const orderForGood: OperatedProgram["orderForGood"] = async (given, sharedAt) => {
+    const stored = given === "reload" ? undefined : orders.record(name, given === "stop", sharedAt);
+    // A slow disk must not delay the stop, only its answer.
+    await order(given).finally(() => stored);
+  };
   return {
     order,
+    orderForGood,
     view: () => current().view(),
     status: () => current().view(),
     scale(given) {
@@ -60,7 +66,8 @@ export function programHandle(
       for (const version of versionsOf(name)) version.scale(workers);
     },
     reload: () => order("reload"),
-    restart: () => order("restart"),
+    restart: () => orderForGood("restart"),
+    // The code that has started the program does so again when the node restarts.
     stop: () => order("stop"),
   };
 }

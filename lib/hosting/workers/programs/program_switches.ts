@@ -72,10 +72,13 @@ export class ProgramSwitches {
    */
   become(
     given: readonly ProgramPlan[],
-    { app, trial = true, sites = [], signal }: SwitchOptions & { readonly app?: string } = {},
+    options: SwitchOptions & { readonly app?: string } = {},
   ): Promise<ProgramChanges> {
+    const { app, trial = true, sites = [], signal, willReturn } = options;
+    const { orders } = this.#host;
     return this.#inTurn(app, async () => {
       const { plans, changes, renewed } = this.#compare(app, given);
+      if (changes.added.length > 0) await orders.catchUp(changes.added.map(({ name }) => name));
       try {
         // Without a trial, supervision reports a program that cannot start, and retries it.
         for (const plan of trial ? renewed : []) {
@@ -97,6 +100,7 @@ export class ProgramSwitches {
       );
       if (trial && app !== undefined) this.#versions.earlier.set(app, old);
       else this.#versions.earlier.delete(app);
+      await orders.keepOnly(app, plans.map(({ name }) => name), willReturn);
       return { ...changes, ...result };
     });
   }

@@ -56,7 +56,10 @@ export class ProgramVersions {
       .filter((other) => other.plan.name === plan.name);
     for (const other of before) program.inherit(other);
     const override = before.length === 0 ? plan.override : undefined;
-    if (override?.isStopped) program.stoppedBy = Symbol();
+    const { orders } = this.#host;
+    const isStopped = before.length === 0 && (orders.isStopped(plan.name) ?? override?.isStopped);
+    if (isStopped) program.stoppedBy = Symbol();
+    orders.add(plan, program.stoppedBy !== undefined);
     if (override?.workers) program.scale(override.workers);
     if (isAside) this.aside.add(program);
     return program;

@@ -31,6 +31,7 @@ import type { ServingReply, ServingRequest } from "../system_services.ts";
 import { answerServing, type OperatedProgram, type OperatedPrograms } from "./serving_requests.ts";
 import { SharedServices } from "./shared_services.ts";
 import { Sites } from "./sites.ts";
+import type { StandingOrders } from "./standing_orders.ts";
 import type { CallForWorker } from "./worker_calls.ts";
 import type { Maintenance, Move, WebProxy } from "../../web/mod.ts";
 import { programHandle } from "./program_handle.ts";
@@ -61,6 +62,7 @@ export class Programs implements OperatedPrograms {
     registry: ServiceRegistry,
     call: CallForWorker,
     lock: AcquireLock,
+    orders: StandingOrders,
     loadWeb: () => Promise<WebPorts> = () => loadWebPorts(node, processes),
   ) {
     const { ports: { clock }, events } = node;
@@ -72,7 +74,7 @@ export class Programs implements OperatedPrograms {
     const web = new WebHost(loadWeb);
     this.#sites = new Sites(node, web, () => this.#versions.all().map(({ plan }) => plan));
     this.#host = {
-      ...{ node, processes, registry, call, logs, memory, web },
+      ...{ node, processes, registry, call, logs, memory, web, orders },
       shared: new SharedServices(
         registry,
         () =>
@@ -87,6 +89,11 @@ export class Programs implements OperatedPrograms {
     };
     this.#versions = new ProgramVersions(this.#host, lock);
     this.#switches = new ProgramSwitches(this.#host, this.#versions, this.#sites);
+    orders.onMissed = (name, order) => {
+      const program = this.#versions.current.get(name);
+      // Supervision reports a failed start, and retries it.
+      if (program !== undefined) this.#handleOf(program).order(order).catch(() => {});
+    };
   }
 
   /** Whether a service belongs to a program that is not stopped, or is moving between members. */

@@ -29,6 +29,7 @@ import { type OffersHost, ProgramOffers } from "./program_offers.ts";
 import { messageOfNews, viewOf } from "./program_view.ts";
 import { ProgramWorkers, type WorkersHost } from "./program_workers.ts";
 import { RelayedWorkers } from "./relayed_workers.ts";
+import type { StandingOrders } from "./standing_orders.ts";
 import { TcpWorkers } from "./tcp_workers.ts";
 import type { WebHost } from "./web_host.ts";
 import { WebWorkers } from "./web_workers.ts";
@@ -42,6 +43,7 @@ export interface ProgramHost extends WorkersHost {
   readonly registry: OffersHost["registry"] & WorkersHost["registry"];
   readonly web: WebHost;
   readonly shared: OffersHost["shared"];
+  readonly orders: StandingOrders;
   /** All versions of a program that may have processes. */
   versionsOf(name: string): RunningProgram[];
   /** Resolves when the switches that a program's owner has begun so far have ended. */

@@ -12,6 +12,8 @@ export type ProgramOrder = "start" | "stop" | "restart" | "reload";
 export interface OperatedProgram {
   /** Starts, stops, restarts or reloads it; resolves when that is done. */
   order(order: ProgramOrder): Promise<void>;
+  /** Likewise, but a stop or start outlasts a restart of the node: see `StandingOrders.record`. */
+  orderForGood(order: ProgramOrder, sharedAt?: number): Promise<void>;
   /** Sets the number of workers, or a range `"MIN..MAX"`. */
   scale(workers: number | string): void;
   /** Its status. */
@@ -57,22 +59,24 @@ export async function answerServing(
       return { program: program.view() };
     }
     default: {
-      if (request.group !== undefined) return await orderGroup(programs, request.op, request.group);
+      const { op, group, sharedAt } = request;
+      if (group !== undefined) return await orderGroup(programs.findGroup(group), op, sharedAt);
       const program = programs.find(nameOf(request));
-      await program.order(request.op);
+      await program.orderForGood(op, sharedAt);
       return { program: program.view() };
     }
   }
 }
 
 async function orderGroup(
-  programs: OperatedPrograms,
+  found: readonly OperatedProgram[],
   order: ProgramOrder,
-  group: string,
+  sharedAt: number | undefined,
 ): Promise<ServingReply> {
-  const found = programs.findGroup(group);
   // Dependencies start first and stop last.
-  for (const program of order === "stop" ? found.toReversed() : found) await program.order(order);
+  for (const program of order === "stop" ? found.toReversed() : found) {
+    await program.orderForGood(order, sharedAt);
+  }
   return { programs: found.map((program) => program.view()) };
 }
 

@@ -38,7 +38,7 @@ export interface MemberResult {
   /**
    * `unreachable`: it did not answer; if it was asked, it may still do the work. `skipped`: an
    * earlier member failed. `absent`: it does not have the program, group or file. `dead`: it was
-   * not asked, and if it is only cut off, its programs run on as before.
+   * not asked, and if it is only cut off, its programs run on until it returns.
    */
   readonly status: "done" | "failed" | "unreachable" | "skipped" | "absent" | "dead";
   /** Set if it is `failed` or `unreachable`. */
@@ -94,6 +94,9 @@ export async function operateMembers(
   const replacesCopies = copies.length > 1 && ["restart", "reload"].includes(operation.op);
   const isParallel = !isRolling && !replacesCopies &&
     !["reload", "reload-config"].includes(operation.op);
+  // Members pass such an order on to those that miss it.
+  const isShared = node === undefined && ["start", "stop", "restart"].includes(operation.op);
+  const sharing = isShared && { sharedAt: Math.floor(clock.wallTime()) };
   let hasStopped = false;
   const resultOf = async (member: AskedMember, isDead: boolean): Promise<MemberResult> => {
     const unasked = { member, error: null, wasAsked: false };
@@ -104,7 +107,7 @@ export async function operateMembers(
     }
     if (hasStopped) return { ...unasked, status: "skipped" };
     try {
-      const request = scoped(operation, targets?.get(member.id));
+      const request = { ...scoped(operation, targets?.get(member.id)), ...sharing };
       const reply = await send(access, member, request);
       if (replacesCopies) await awaitCopies(access, clock, copies);
       const { app } = request;

@@ -169,12 +169,24 @@ Deno.test("a service whose member is down does not keep the others from stopping
   const programs = { app: { ...DAEMON, on: { mail: "yes" } } };
   assertRun(await world.deploy({ version: "v1" }, { name: "mail", project: "store", programs }), 0);
   assertRun(await world.deploy({ version: "v1" }, { project: "store" }), 0);
-  assertRun(await world.run("stop", "--project", "store"), 0, "or until a node restarts");
+  assertRun(await world.run("stop", "--project", "store"), 0, "stopped until muster start");
   await world.succeed("start", "--project", "store");
   world.process(3).kill();
   await world.machines.pass(60_000);
   assertRun(await world.run("stop", "--project", "store"), 1, "shop: stopped", "(mail left)");
   assertEquals(world.running, "");
+});
+
+Deno.test("a stopped project starts no cron run", async () => {
+  using world = await DeployWorld.of([HOST]);
+  const programs = { report: { command: ["app"], cron: "* * * * *" } };
+  assertRun(await world.deploy({ version: "v1" }, { project: "store", programs }), 0);
+  assertRun(await world.run("stop", "--project", "store"), 0, "its schedule is paused");
+  await world.reboot(1);
+  await world.machines.pass(130_000);
+  assertEquals(world.running, "");
+  assertRun(await world.run("start", "--project", "store"), 0, "its schedule is resumed");
+  await world.runs("1:v1");
 });
 
 Deno.test("the variables of the project's flags do not change the plain commands", async () => {

@@ -104,9 +104,7 @@ Deno.test("a stop outlasts a move, and the replacement of its volume's files", a
   await world.counts("1:v1");
 
   await world.succeed("stop", "shop/app");
-  await world.machines.pass(10_000);
-  await world.reboot(1, ["--deploys"]);
-  await world.counts("1:v1");
+  await assertNoStart(world, () => world.reboot(1, ["--deploys"]));
 });
 
 Deno.test("a stop outlasts a handover to the standby, and a failover", async () => {
@@ -134,4 +132,70 @@ Deno.test("a program that is stopped everywhere does not start after a drain", a
   assertEquals(world.running, "");
   await world.succeed("start", "shop/app");
   await world.runs("1:v1 2:v1 3:v1");
+});
+
+/** Fails if any program starts during `change`, or in the next half minute. */
+async function assertNoStart(world: DeployWorld, change: () => Promise<unknown>): Promise<void> {
+  const { served } = world.machines;
+  const before = served.length;
+  await change();
+  await world.machines.pass(30_000);
+  assertEquals(served.slice(before).map(({ command }) => command), []);
+}
+
+Deno.test("a stop lasts until a start, through power cuts and a member's absence", async () => {
+  using world = await DeployWorld.of([1, 2, 3].map(() => ["--deploys"]));
+  const programs = { app: DAEMON, beat: { ...DAEMON, singleton: true } };
+  assertRun(await world.deploy({ version: "v1" }, { programs }), 0);
+  const states = async () => {
+    await world.machines.pass(10_000);
+    const all: MemberProgram[] = JSON.parse(await world.succeed("ps", "--json")).programs;
+    return all.map(({ state }) => state === "stopped" ? "-" : "+").join("");
+  };
+  const without3 = async (...commands: string[][]) => {
+    world.process(3).kill();
+    await world.machines.pass(30_000);
+    for (const command of commands) await world.succeed(...command);
+  };
+
+  await without3(["stop", "app"], ["stop", "beat"]);
+  await assertNoStart(world, () => world.boot(3));
+  await assertNoStart(world, async () => {
+    for (const machine of [1, 2, 3]) world.process(machine).kill();
+    await Promise.all([1, 2, 3].map((machine) => world.boot(machine)));
+  });
+  assertEquals(await states(), "------");
+
+  await without3(["start", "app"], ["start", "beat", "--node", "node1"]);
+  await world.boot(3);
+  assertEquals(await states(), "++++--");
+
+  // An order for one member is not passed on, and the older one for all does not undo it.
+  await world.succeed("stop", "app", "--node", "node2");
+  await world.succeed("drain", "node2");
+  await world.reboot(2);
+  await world.succeed("drain", "node2", "--undo");
+  await world.reboot(3);
+  assertEquals(await states(), "+-++--");
+
+  await world.succeed("undeploy", "shop", "--yes");
+  assertRun(await world.deploy({ version: "v2" }, { programs }), 0);
+  await world.reboot(2);
+  assertEquals(await states(), "++++++");
+});
+
+Deno.test("a member that was cut off follows a stop of a program of --services", async () => {
+  using world = new DeployWorld();
+  world.machines.files.set("/own.json", JSON.stringify({ programs: { greet: DAEMON } }));
+  // A simulated machine has a data directory only with --deploys.
+  const flags = ["--services", "/own.json", "--deploys"];
+  await world.found(1, flags);
+  for (const machine of [2, 3]) await world.add(machine, "--voter", flags);
+  world.process(3).pause();
+  await world.machines.pass(30_000);
+  await world.succeed("stop", "greet");
+  world.process(3).resume();
+  await world.machines.pass(30_000);
+  await assertNoStart(world, () => world.reboot(1));
+  assertEquals((await world.succeed("ps")).match(/stopped/g)?.length, 3);
 });

@@ -25,7 +25,7 @@ import type {
   ProgramOptions,
   ProgramPlan,
 } from "../../../../lib/hosting/workers/program_options.ts";
-import { Programs } from "../../../../lib/hosting/workers/programs/mod.ts";
+import { Programs, StandingOrders } from "../../../../lib/hosting/workers/programs/mod.ts";
 import { FakeWeb } from "./fake_web.ts";
 
 /** How long a scripted program is at a call. */
@@ -184,6 +184,7 @@ export class ProgramMachine {
       this.registry,
       call,
       lock,
+      new StandingOrders(context, { alive: () => [], isTrusted: () => true, call }),
       () => Promise.resolve(this.web),
     );
   }

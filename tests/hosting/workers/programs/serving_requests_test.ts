@@ -14,7 +14,7 @@ import { ManualClock } from "../../../support/manual_clock.ts";
 function running(logs = {} as WorkerLogs) {
   const told: string[] = [];
   const programOf = (name: string) => ({
-    order: (order: string) => {
+    orderForGood: (order: string) => {
       told.push(`${order} ${name}`);
       return Promise.resolve();
     },
