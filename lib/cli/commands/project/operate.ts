@@ -11,7 +11,7 @@ import { withClient } from "../../access/with_client.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { CommandContext } from "../../context.ts";
 import { awaitReady } from "../apps/mod.ts";
-import { withQueues } from "../queues/queue_access.ts";
+import { withQueues } from "../queues/mod.ts";
 import { checkRunnable, finishStep, type ProjectRun, runOnProject } from "./project_run.ts";
 
 const DONE = { stop: "stopped", start: "started", restart: "restarted" } as const;

@@ -55,3 +55,4 @@ export const scheduleCommand: Command = {
   ...group(SCHEDULE_COMMANDS),
 };
 export { fieldsOf, tableOf } from "./queue_access.ts";
+export { withQueues } from "./queue_access.ts";

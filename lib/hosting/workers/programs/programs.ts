@@ -89,11 +89,11 @@ export class Programs implements OperatedPrograms {
     };
     this.#versions = new ProgramVersions(this.#host, lock);
     this.#switches = new ProgramSwitches(this.#host, this.#versions, this.#sites);
-    orders.onMissed = (name, order) => {
+    orders.onMissed.subscribe((name, order) => {
       const program = this.#versions.current.get(name);
       // Supervision reports a failed start, and retries it.
       if (program !== undefined) this.#handleOf(program).order(order).catch(() => {});
-    };
+    });
   }
 
   /** Whether a service belongs to a program that is not stopped, or is moving between members. */

@@ -11,6 +11,7 @@ import {
   type NodeId,
   Semaphore,
   setNewest,
+  Signal,
 } from "../../../base/core/mod.ts";
 import type { HostNode } from "../../../base/part/mod.ts";
 import { ORDER_EXCHANGE_MS, STANDING_ORDERS, STANDING_ORDERS_BYTES } from "../limits.ts";
@@ -41,8 +42,8 @@ interface Entry {
 
 /** Whether an operator has stopped each of a member's programs. */
 export class StandingOrders {
-  /** Called when an order that this member had missed changes what holds for a program. */
-  onMissed: (program: string, order: "start" | "stop") => void = () => {};
+  /** Emitted when an order that this member had missed changes what holds for a program. */
+  readonly onMissed: Signal<[program: string, order: "start" | "stop"]> = new Signal();
   readonly #node: HostNode;
   readonly #peers: OrderPeers;
   readonly #writes = new Semaphore(1);
@@ -139,7 +140,7 @@ export class StandingOrders {
       const entry = this.#entries.get(program);
       if (entry === undefined || at <= entry.at) continue;
       void this.record(program, isStopped, at);
-      if (isStopped !== entry.isStopped) this.onMissed(program, isStopped ? "stop" : "start");
+      if (isStopped !== entry.isStopped) this.onMissed.emit(program, isStopped ? "stop" : "start");
     }
     return this.#shared();
   }
