@@ -97,7 +97,7 @@ export interface ProgramView {
     /** Set, along with `traffic`, while its latest requests have all got a 5xx. */
     readonly isFailing?: boolean;
   };
-  /** Where a worker of this version listened, such as `*:40312`; only if beyond loopback. */
+  /** Where a worker of this version listened, such as `*:40312`; only if other machines reach it. */
   readonly exposedAt?: string;
   /** Set for a program with `tcp.primary`. */
   readonly copy?: CopyStatus;
@@ -157,7 +157,8 @@ export function stopObstacle<Copy extends CopyStatus>(
 /** The warning about a program's `exposedAt`, to follow its name. */
 export function exposureText(address: string): string {
   return `listens on all interfaces (${address}), where clients can bypass the proxy, its TLS ` +
-    "and its host checks: make it listen on 127.0.0.1:$PORT";
+    "and its access checks: make it listen on 127.0.0.1:$PORT, or on Linux enable " +
+    "muster-worker-ports.service, as muster machine upgrade does";
 }
 
 /** The warning about a program's `http.isFailing`. */

@@ -111,10 +111,12 @@ export const INSPECTED_IMAGES = 32;
 export const SEED_ROOM_MS = 50;
 /** The node's port in an image that wants its usual one: unassigned, and not an ephemeral port. */
 export const SPARE_NODE_PORT = 61_801;
-/** The lowest port that `names` uses, on a host and in a sandbox: above the ephemeral ports. */
+/** The lowest port that `names` uses in a sandbox: above the ephemeral ports. */
 export const FIRST_NAME_PORT = 62_000;
-/** Ports from there that a member may give to the relays of `names`: all that remain. */
-export const NAME_PORT_RANGE = 3_536;
+/** The lowest port of a host for the relays of `names`: above those of workers. */
+export const FIRST_NAME_RELAY_PORT = 63_000;
+/** Ports from there that a member may give to those relays: all that remain. */
+export const NAME_PORT_RANGE = 2_536;
 /** Attempts to bind new ports for `names`. One fails only in a race with another process. */
 export const NAME_PORT_ATTEMPTS = 3;
 /** Host names, and ports, that an undeploy remembers: as many as a cluster has certificates. */

@@ -178,3 +178,7 @@ export const ALLOWED_RANGES = 1_000;
 export const COPIED_HEADERS = 64;
 /** Bytes of the names and values in `http.headers`: a long policy, and a quarter of a head. */
 export const SITE_HEADER_BYTES = 16_384;
+/** The first port of workers, above Linux's ephemeral ones. See `muster-worker-ports.service`. */
+export const FIRST_WORKER_PORT = 62_000;
+/** The last one, which leaves a node room for a thousand workers. */
+export const LAST_WORKER_PORT = 62_999;

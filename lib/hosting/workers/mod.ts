@@ -36,6 +36,6 @@ export { SERVING_SERVICE, type ServingRequest } from "./system_services.ts";
 export type * from "./views.ts";
 export * from "./workers.ts";
 export { proxySecretsOf, withoutProxySecrets } from "./proxy_secrets.ts";
-export { VOLUME_COPIES } from "./limits.ts";
+export { FIRST_WORKER_PORT, LAST_WORKER_PORT, VOLUME_COPIES } from "./limits.ts";
 export { indirectSecrets } from "./indirect_secrets.ts";
 export * from "./process_setting.ts";

@@ -159,6 +159,7 @@ async function prepare(
     const { host, muster } = each;
     const machine = machines.find((machine) => machine.host === host) as Machine;
     await installSoftware(session, each, host.cluster === "");
+    await session.step(host, "worker_ports", [host.cluster === "" ? muster.build : host.build]);
     if (host.cluster !== "") {
       const needsRestart = await setUpUserPool(session, host, host.build);
       if (needsRestart) session.say("it uses the user pool after muster machine upgrade", host);

@@ -15,7 +15,7 @@ const OPTIONAL_TOOLS: Readonly<Record<string, string>> = {
   skopeo: "images from a registry",
   iproute2: 'applications with an "image"',
   passt: 'applications with an "image"',
-  nftables: 'Compose files and applications with "names"',
+  nftables: 'the ports of workers, Compose files and applications with "names"',
 };
 
 /** What a host is to get. */

@@ -53,6 +53,7 @@ export async function upgrade(session: Session): Promise<void> {
     const next = software.shift() as Software;
     const { host, muster: { build } } = next;
     await installSoftware(session, next);
+    await session.step(host, "worker_ports", [build]);
     const needsRestart = await setUpUserPool(session, host, build);
     if (hasBuild(host, build) && !needsRestart) {
       session.say(`has ${build}`, host);

@@ -17,7 +17,12 @@ import { portRoute } from "../../routes/mod.ts";
 import type { RouteRedirect } from "../../web/mod.ts";
 import type { Relay, RelayHold } from "../../workers/mod.ts";
 import { type Application, DEFAULT_TCP_HOST, namedPrograms } from "../config/mod.ts";
-import { FIRST_NAME_PORT, NAME_PORT_ATTEMPTS, NAME_PORT_RANGE } from "../limits.ts";
+import {
+  FIRST_NAME_PORT,
+  FIRST_NAME_RELAY_PORT,
+  NAME_PORT_ATTEMPTS,
+  NAME_PORT_RANGE,
+} from "../limits.ts";
 
 /** The port of one route. It is remembered without holds, so that the route usually keeps it. */
 interface Assigned {
@@ -167,10 +172,11 @@ export class NameRelays {
   #nextFreePort(): number {
     for (let tried = 0; tried < NAME_PORT_RANGE; tried++) {
       this.#cursor = (this.#cursor + 1) % NAME_PORT_RANGE;
-      const port = FIRST_NAME_PORT + this.#cursor;
+      const port = FIRST_NAME_RELAY_PORT + this.#cursor;
       if (this.#isFree(port)) return port;
     }
-    const reason = `No port of ${DEFAULT_TCP_HOST} from ${FIRST_NAME_PORT} up is free for "names"`;
+    const reason =
+      `No port of ${DEFAULT_TCP_HOST} from ${FIRST_NAME_RELAY_PORT} up is free for "names"`;
     throw new ClusterError("ADDRESS_TAKEN", reason);
   }
 

@@ -68,13 +68,13 @@ export class CopyWorkers extends TcpWorkers {
     return { id, note: checkFailure, ...answer, isReady: false, canTakeOver: false };
   }
 
-  override async prepare(worker: WorkerNumber, isForwarded: boolean): Promise<number> {
+  override async prepare(worker: WorkerNumber): Promise<number> {
     const { tcp, check } = this.#program.plan;
-    const ports: Watched["ports"] = { PORT: await super.prepare(worker, isForwarded) };
+    const ports: Watched["ports"] = { PORT: await super.prepare(worker) };
     const watched = { worker, ports, ended: new AbortController() };
     this.#watched = watched;
     for (const variable of Object.keys(tcp?.each ?? {})) {
-      ports[variable] ??= await this.#host.reserve(isForwarded);
+      ports[variable] ??= await this.#host.reserve();
     }
     this.#routeEach(watched, true);
     void this.#watchRole(watched);

@@ -1,52 +1,49 @@
 import { type ClientRequest, request } from "node:http";
-import { type AddressInfo, connect, createServer } from "node:net";
-import { type Clock, messageOf, setAwakeTimer } from "../../../base/core/mod.ts";
+import { connect } from "node:net";
+import {
+  type Address,
+  type Clock,
+  formatAddress,
+  isLoopback,
+  isWildcard,
+  messageOf,
+  setAwakeTimer,
+} from "../../../base/core/mod.ts";
 import type { HttpOptions } from "../../web/mod.ts";
 import { CHECK_TIMEOUT_MS } from "../limits.ts";
 
 const HOST = "127.0.0.1";
-/** A loopback address that only a listener on all interfaces covers. */
+/** Only a listener on all interfaces covers it, and our firewall rule treats it as foreign. */
 const OTHER_HOST = "127.0.0.2";
 const REDIRECT_ADVICE = ", a redirect, even with X-Forwarded-Proto: https; " +
   "make the program trust that header, or answer this path without a redirect";
 
-/** A loopback port that was free a moment ago. */
-export function freePort(): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const server = createServer().on("error", reject).listen(0, HOST, () => {
-      const { port } = server.address() as AddressInfo;
-      server.close(() => resolve(port));
-    });
+/**
+ * Whether another machine could connect to a worker's port. It tries `OTHER_HOST`, and the address
+ * that the node is bound to.
+ */
+export async function isExposed(clock: Clock, port: number, nodeHost: string): Promise<boolean> {
+  const hosts = [
+    ...Deno.build.os === "linux" ? [OTHER_HOST] : [],
+    ...isLoopback(nodeHost) || isWildcard(nodeHost) ? [] : [nodeHost],
+  ];
+  const answers = await Promise.all(hosts.map((host) => accepts(clock, { host, port })));
+  return answers.includes(true);
+}
+
+function accepts(clock: Clock, address: Address): Promise<boolean> {
+  const { state } = Deno.permissions.querySync({ name: "net", host: formatAddress(address) });
+  if (state !== "granted") return Promise.resolve(false);
+  return new Promise((resolve) => {
+    const end = (isAccepted: boolean) => {
+      timer.cancel();
+      socket.destroy();
+      resolve(isAccepted);
+    };
+    const socket = connect(address.port, address.host, () => end(true));
+    socket.on("error", () => end(false));
+    const timer = setAwakeTimer(clock, CHECK_TIMEOUT_MS, () => end(false));
   });
-}
-
-/**
- * A free loopback port that Linux gives to no other socket for a minute, because it has a closed
- * connection in TIME_WAIT. Only a server that sets `SO_REUSEADDR` can bind it meanwhile.
- */
-export async function protectedPort(): Promise<number> {
-  using listener = Deno.listen({ hostname: HOST, port: 0 });
-  const { port } = listener.addr;
-  using _client = await Deno.connect({ hostname: HOST, port });
-  // TIME_WAIT stays with the end that closes first.
-  (await listener.accept()).close();
-  return port;
-}
-
-/**
- * Whether something listens on all interfaces at this port, in which case Linux refuses to bind it
- * at any other address. It is `false` where that cannot be told.
- */
-export function isExposed(port: number): boolean {
-  const host = `${OTHER_HOST}:${port}`;
-  const mayBind = Deno.permissions.querySync({ name: "net", host }).state === "granted";
-  if (Deno.build.os !== "linux" || !mayBind) return false;
-  try {
-    Deno.listen({ hostname: OTHER_HOST, port }).close();
-    return false;
-  } catch (error) {
-    return error instanceof Deno.errors.AddrInUse;
-  }
 }
 
 /** Checks a web worker once, on a new connection. Resolves with the reason if it fails. */

@@ -29,7 +29,8 @@
  * | the role of one with `tcp.primary`  | `copy_workers.ts`, `copy_probe.ts`           |
  * | routes to programs on other members | `sites.ts`                                   |
  * | warning of ports that it omits      | `unlisted_ports.ts`                          |
- * | free ports and health checks        | `loopback.ts`                                |
+ * | the choice of a worker's port       | `worker_ports.ts`                            |
+ * | checks of its health and exposure   | `loopback.ts`                                |
  * | health checks over HTTP/2           | `http2_check.ts`                             |
  * | the network of a worker in an image | `own_network.ts`                             |
  * | a daemon's `check`                  | `check_command.ts`                           |

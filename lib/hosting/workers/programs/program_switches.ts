@@ -52,7 +52,10 @@ export class ProgramSwitches {
     }
     const reread = withEnvFile(this.#host.processes, plan);
     if (isWhole && isUp) {
-      return void await this.#switch([program], [reread], [reread], isReload ? "health" : "start");
+      // A site that is exposed already still needs its reloads, as for a renewed certificate.
+      const mustBeClosed = program.web?.exposedAt === undefined;
+      const policy = isReload ? "health" : "start";
+      return void await this.#switch([program], [reread], [reread], policy, { mustBeClosed });
     }
     await program.web?.route?.reloadTls();
     program.plan = { ...program.plan, fileEnv: reread.fileEnv };
@@ -96,7 +99,11 @@ export class ProgramSwitches {
       const result = await this.#sites.switchTo(
         app,
         { sites, trial, signal },
-        () => this.#switch(old, plans, renewed, trial ? "health" : "none", signal),
+        () =>
+          this.#switch(old, plans, renewed, trial ? "health" : "none", {
+            signal,
+            mustBeClosed: trial,
+          }),
       );
       if (trial && app !== undefined) this.#versions.earlier.set(app, old);
       else this.#versions.earlier.delete(app);
@@ -141,7 +148,8 @@ export class ProgramSwitches {
     plans: readonly ProgramPlan[],
     renewed: readonly ProgramPlan[],
     policy: "health" | "start" | "none" | "immediate",
-    signal?: AbortSignal,
+    { signal, mustBeClosed = false }: Pick<SwitchOptions, "signal"> & { mustBeClosed?: boolean } =
+      {},
   ): Promise<Pick<ProgramChanges, "untried">> {
     const { self, ports: { clock } } = this.#host.node;
     const { leaving } = this.#versions;
@@ -165,6 +173,7 @@ export class ProgramSwitches {
         : withTrial(old, next, policy);
       // A lock that is lost before a new version has started fails its trial too.
       unpins.push(...procedure.fresh.map((version) => version.group?.pin(version)));
+      for (const version of procedure.fresh) version.mustBeClosed = mustBeClosed;
       const outcome = await runSwitch(clock, procedure, {
         cancels: { "the node is leaving": leaving, "the switch was cancelled": signal },
         takeOver: (from, to) => this.#versions.takeOver(from, to),

@@ -192,7 +192,7 @@ export class ProgramWorkers implements WorkerHandler {
     this.#host.logs.begin(name, slot, supervision.protocol === "none");
     const worker = new Worker(number, slot, this);
     this.#workers.set(number, worker);
-    const port = this.#owner.ports?.prepare(number, networkOf(plan) !== undefined);
+    const port = this.#owner.ports?.prepare(number);
     if (port === undefined && beforeStart === undefined) return this.#launch(worker);
     const { killed } = worker;
     Promise.resolve(port).then(async (port) => ({ port, added: await beforeStart?.(killed) })).then(

@@ -54,17 +54,17 @@ export class RelayedWorkers {
   }
 
   /** Reserves a new worker's ports until `ended`. Resolves to the one for `listen`, if any. */
-  async prepare(number: WorkerNumber, isForwarded: boolean): Promise<number | undefined> {
+  async prepare(number: WorkerNumber): Promise<number | undefined> {
     const { plan, main } = this.#program;
     const worker: RelayedWorker = { ports: new Map(), open: new Set() };
     this.#workers.set(number, worker);
-    const mainPort = await main?.prepare(number, isForwarded);
+    const mainPort = await main?.prepare(number);
     if (this.#listen !== undefined) {
-      worker.ports.set(this.#listen, mainPort ?? await this.#host.reserve(isForwarded));
+      worker.ports.set(this.#listen, mainPort ?? await this.#host.reserve());
       worker.open.add(this.#listen);
     }
     for (const inside of plan.ports?.numbers ?? []) {
-      if (inside !== this.#listen) worker.ports.set(inside, await this.#host.reserve(isForwarded));
+      if (inside !== this.#listen) worker.ports.set(inside, await this.#host.reserve());
     }
     if (!this.#hasCrashed) this.#expectIfGrouped(worker);
     return this.#listen && worker.ports.get(this.#listen);

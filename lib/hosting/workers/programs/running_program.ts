@@ -64,6 +64,8 @@ type Request = Extract<ProgramEffect, { type: "done" }>["of"];
 export class RunningProgram {
   /** Told when a worker fails, with its last output in `details.log`. */
   onFailure: ((error: ClusterError) => void) | undefined;
+  /** Set during a trial that a protected site fails if other machines can reach its workers. */
+  mustBeClosed = false;
   readonly web: WebWorkers | undefined;
   readonly supervision: Program;
   readonly calls: ProgramCalls;
@@ -134,6 +136,10 @@ export class RunningProgram {
       isScaling: () => this.#range[0] < this.#range[1],
       input,
       warn,
+      reject: (reason) => {
+        if (this.mustBeClosed) this.#fail(reason);
+        return this.mustBeClosed;
+      },
       checkListening,
       log: (line) => this.workers.log(PROXY_SLOT, line),
       secrets: () => secretsOf(this.plan)?.held,

@@ -49,7 +49,10 @@ export async function runSwitch(
   machine.input(tick);
   const outcome = await verdict.promise;
   machine.stop();
-  for (const version of fresh) version.onFailure = undefined;
+  for (const version of fresh) {
+    version.onFailure = undefined;
+    version.mustBeClosed = false;
+  }
   for (const cleanup of cleanups) cleanup();
   await perform({ type: "hold", versions: [] });
   return outcome;

@@ -9,7 +9,7 @@ type TcpProgram = Pick<WebProgram, "name" | "input" | "warn" | "checkListening">
 
 /** The ports of one version of a program with `tcp`. It tells the proxy which are ready. */
 export class TcpWorkers {
-  /** The address at which it was found to listen beyond loopback, if it was. */
+  /** The address at which it was found to be open to other machines, if it was. */
   exposedAt: string | undefined;
   readonly #host: WebHost;
   readonly #program: TcpProgram;
@@ -21,8 +21,8 @@ export class TcpWorkers {
   }
 
   /** Reserves a port for a new worker until `ended`. */
-  async prepare(worker: WorkerNumber, isForwarded: boolean): Promise<number> {
-    const port = await this.#host.reserve(isForwarded);
+  async prepare(worker: WorkerNumber): Promise<number> {
+    const port = await this.#host.reserve();
     this.#ports.set(worker, port);
     return port;
   }
@@ -47,7 +47,7 @@ export class TcpWorkers {
       { program: this.#program.name, port, ...copy && { copy } },
       isRouted,
     );
-    if (isRouted) void this.#checkExposure(worker, port);
+    if (isRouted && this.exposedAt === undefined) void this.#checkExposure(worker, port);
   }
 
   /**
@@ -69,7 +69,7 @@ export class TcpWorkers {
 
   async #checkExposure(worker: WorkerNumber, port: number): Promise<void> {
     const { isExposed } = await this.#host.ports();
-    if (this.exposedAt !== undefined || !isExposed(port)) return;
+    if (!await isExposed(port) || this.exposedAt !== undefined) return;
     this.#program.warn(worker, exposureText(this.exposedAt = `*:${port}`));
   }
 }

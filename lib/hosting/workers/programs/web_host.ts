@@ -1,36 +1,38 @@
 import { parseAddress, type Processes } from "../../../base/core/mod.ts";
 import type { HostNode } from "../../../base/part/mod.ts";
 import type { HttpOptions, Maintenance, MemberFacts, Move, WebProxy } from "../../web/mod.ts";
+import type { WorkerPorts } from "./worker_ports.ts";
 
 /** The IO that web programs need. */
 export interface WebPorts {
   /** The node's proxy. */
   readonly proxy: WebProxy;
-  /** Finds a free loopback port. `isForwarded`: pasta will bind it, for a worker in an image. */
-  freePort(isForwarded: boolean): Promise<number>;
+  /** The loopback ports of workers. */
+  readonly workerPorts: Pick<WorkerPorts, "reserve" | "release">;
   /** Checks the worker on a port. Resolves with the reason if it fails; never rejects. */
   check(port: number, options: HttpOptions): Promise<string | undefined>;
-  /** Whether the worker on a port is known to listen on all interfaces. */
-  isExposed(port: number): boolean;
+  /** Whether the worker on a port is known to be open to other machines. */
+  isExposed(port: number): Promise<boolean>;
 }
 
 /** Loads the proxy and the health checks, which most nodes never need. */
 export async function loadWebPorts(node: HostNode, processes: Processes): Promise<WebPorts> {
   const { createProxy } = await import("../../web/mod.ts");
-  const { checkWorker, freePort, isExposed, protectedPort } = await import("./loopback.ts");
+  const { checkWorker, isExposed } = await import("./loopback.ts");
+  const { WorkerPorts } = await import("./worker_ports.ts");
   const { clock } = node.ports;
+  const { host } = parseAddress(node.local.ownAddress.bound);
   const proxy = createProxy({
     clock,
     processes,
-    host: parseAddress(node.local.ownAddress.bound).host,
+    host,
     apps: node.store.directory && `${node.store.directory}/apps`,
     warn: (message, code = "WORKER_LOST") => node.events.emit({ event: "warning", code, message }),
   });
   return {
     proxy,
-    // pasta sets SO_REUSEADDR, which a user's own server may not.
-    freePort: (isForwarded) => isForwarded ? protectedPort() : freePort(),
-    isExposed,
+    workerPorts: new WorkerPorts(),
+    isExposed: (port) => isExposed(clock, port, host),
     check: async (port, options) =>
       options.upstream === "h2c" && options.health !== undefined
         ? await (await import("./http2_check.ts")).checkHttp2Worker(clock, port, options)
@@ -41,10 +43,8 @@ export async function loadWebPorts(node: HostNode, processes: Processes): Promis
 /** What a node's web programs share: the proxy and the loopback ports. */
 export class WebHost {
   readonly #load: () => Promise<WebPorts>;
-  /** Ports that workers were given. The system sees one as free until its worker has bound it. */
-  readonly #reserved = new Set<number>();
   #loading: Promise<WebPorts> | undefined;
-  #proxy: WebProxy | undefined;
+  #loaded: WebPorts | undefined;
   #facts: MemberFacts = {};
 
   constructor(load: () => Promise<WebPorts>) {
@@ -53,21 +53,21 @@ export class WebHost {
 
   /** The proxy, once a web program has started. */
   get proxy(): WebProxy | undefined {
-    return this.#proxy;
+    return this.#loaded?.proxy;
   }
 
   /** Loads the IO on first use. */
   async ports(): Promise<WebPorts> {
     const ports = await (this.#loading ??= this.#load());
-    if (this.#proxy === undefined) void ports.proxy.describe(this.#facts);
-    this.#proxy = ports.proxy;
+    if (this.#loaded === undefined) void ports.proxy.describe(this.#facts);
+    this.#loaded = ports;
     return ports;
   }
 
   /** Changes some of what the proxy knows of this member, without loading it. */
   async describe(facts: MemberFacts): Promise<number> {
     this.#facts = { ...this.#facts, ...facts };
-    return await this.#proxy?.describe(this.#facts) ?? 0;
+    return await this.proxy?.describe(this.#facts) ?? 0;
   }
 
   isInMaintenance(app: string | undefined): boolean {
@@ -91,16 +91,12 @@ export class WebHost {
     await this.describe({ moves: move ? [...others, move] : others });
   }
 
-  /** Reserves a free loopback port until `release`. See `WebPorts.freePort`. */
-  async reserve(isForwarded: boolean): Promise<number> {
-    const { freePort } = await this.ports();
-    let port = await freePort(isForwarded);
-    while (this.#reserved.has(port)) port = await freePort(isForwarded);
-    this.#reserved.add(port);
-    return port;
+  /** Reserves a free loopback port until `release`. */
+  async reserve(): Promise<number> {
+    return await (await this.ports()).workerPorts.reserve();
   }
 
   release(port: number): void {
-    this.#reserved.delete(port);
+    this.#loaded?.workerPorts.release(port);
   }
 }

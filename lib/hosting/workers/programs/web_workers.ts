@@ -23,6 +23,8 @@ export interface WebProgram extends RouteContext {
   input(input: ProgramInput): void;
   /** Logs a warning about a worker, which continues a sentence that begins with the program. */
   warn(worker: WorkerNumber, text: string): void;
+  /** Fails the version's trial for its exposure. Returns false if it must run all the same. */
+  reject(reason: string): boolean;
 }
 
 /**
@@ -39,6 +41,8 @@ export function holdMsFor(plans: readonly Pick<ProgramPlan, "supervision">[]): M
 
 /** The ports, checks and route of one version of a web program. It decides nothing itself. */
 export class WebWorkers {
+  /** The address at which this version was found to be open to other machines, if it was. */
+  exposedAt: string | undefined;
   readonly #host: WebHost;
   readonly #clock: Clock;
   readonly #program: WebProgram;
@@ -57,8 +61,8 @@ export class WebWorkers {
   #sampling: Timer | undefined;
   /** From when this version takes requests. It outlasts workers that crash. */
   #streak: FailureStreak | undefined;
-  /** Where the first worker that passed a check listened, if that was beyond loopback. */
-  #exposure: { readonly address: string | undefined } | undefined;
+  /** The test of whether the first worker that passed a check is open to other machines. */
+  #probing: Promise<void> | undefined;
 
   constructor(host: WebHost, clock: Clock, program: WebProgram, role: WebRole) {
     this.#host = host;
@@ -70,11 +74,6 @@ export class WebWorkers {
   /** The route, while the program's public port is open. */
   get route(): Route | undefined {
     return this.#route;
-  }
-
-  /** The address at which this version was found to listen beyond loopback, if it was. */
-  get exposedAt(): string | undefined {
-    return this.#exposure?.address;
   }
 
   /** Whether its latest requests have all got a 5xx, whatever its checks say. */
@@ -115,26 +114,37 @@ export class WebWorkers {
    *
    * @throws {ClusterError} as `WebProxy.open`.
    */
-  async prepare(worker: WorkerNumber, isForwarded: boolean): Promise<number> {
+  async prepare(worker: WorkerNumber): Promise<number> {
     this.#workers.add(worker);
     await this.open();
-    const port = await this.#host.reserve(isForwarded);
+    const port = await this.#host.reserve();
     this.#ports.set(worker, port);
     return port;
   }
 
   async check(worker: WorkerNumber): Promise<void> {
-    const { isExposed } = await this.#host.ports();
     const port = this.#ports.get(worker);
     const failure = port === undefined
       ? "its port is not open yet"
-      : await this.#check(worker, port);
-    if (port !== undefined && failure === undefined && this.#exposure === undefined) {
-      const address = !this.#program.static && isExposed(port) ? `*:${port}` : undefined;
-      this.#exposure = { address };
-      if (address !== undefined) this.#program.warn(worker, exposureText(address));
-    }
+      : await this.#check(worker, port) ?? await this.#checkExposure(worker, port);
     this.#program.input({ type: "checked", worker, failure });
+  }
+
+  /** Returns a failure if other machines can reach a version that may be rejected for that. */
+  async #checkExposure(worker: WorkerNumber, port: number): Promise<string | undefined> {
+    const program = this.#program;
+    if (program.static) return undefined;
+    await (this.#probing ??= this.#probe(worker, port));
+    if (this.exposedAt === undefined || !isGuarded(program.http)) return undefined;
+    const reason = `it ${exposureText(this.exposedAt)}`;
+    return program.reject(reason) ? reason : undefined;
+  }
+
+  async #probe(worker: WorkerNumber, port: number): Promise<void> {
+    const { isExposed } = await this.#host.ports();
+    if (!await isExposed(port)) return;
+    this.exposedAt = `*:${port}`;
+    this.#program.warn(worker, exposureText(this.exposedAt));
   }
 
   /** Checks all workers in the rotation now. Resolves with one that fails, if any. */
@@ -239,6 +249,11 @@ export class WebWorkers {
     const standing = { role: this.#role, ...holdMs > 0 && { holdMs } };
     void this.#route?.setUpstreams(portsIf("active"), portsIf("standby"), standing);
   }
+}
+
+/** Whether a client gains something by avoiding the proxy. */
+function isGuarded({ tls, allowFrom, basicAuth, forwardAuth }: HttpOptions): boolean {
+  return (tls ?? allowFrom ?? basicAuth ?? forwardAuth) !== undefined;
 }
 
 /**

@@ -143,6 +143,36 @@ test("the user pool is installed only where the build, the unit and the host all
   assertEquals((await host.step("user_pool", ["new"]))("restart"), [""]);
 });
 
+test("the ports of workers are closed, unless a server uses one or the unit is masked", async (host) => {
+  const unit = "/etc/systemd/system/muster-worker-ports.service";
+  const setUp = async (build: string) => {
+    const report = await host.step("worker_ports", [build]);
+    return [String(report("error")), existsSync(host.root + unit)];
+  };
+  await host.upload("old");
+  await host.step("configure", ["old", "", ""]);
+  host.write("/top/systemd/muster-worker-ports.service", "# unit");
+  await host.upload("new");
+  assertEquals(await setUp("old"), ["", false]);
+  const listeners = ["127.0.0.1:62001", "[::1]:62002", "*:62003"]
+    .map((address) => `echo 'LISTEN 0 5 ${address} *:* cgroup:/system.slice/muster.service'`);
+  host.write("/usr/local/sbin/ss", `#!/bin/sh\n${listeners.join("\n")}\n`);
+  assertMatch(String(await setUp("new")), /move what listens on 62003 \(.*,false$/);
+
+  // With this build, the listener is a worker.
+  await host.step("configure", ["new", "", ""]);
+  const systemctl = host.read("/usr/local/sbin/systemctl");
+  host.write("/usr/local/sbin/systemctl", '#!/bin/sh\n[ "$1" != restart ]');
+  assertMatch(String(await setUp("new")), /install nftables, or .* mask .*,false$/);
+  host.write("/usr/local/sbin/systemctl", systemctl);
+  assertEquals([await setUp("new"), host.read(unit)], [["", true], "# unit"]);
+  await host.step("disable");
+  assert(!existsSync(host.root + unit));
+  Deno.symlinkSync("/dev/null", host.root + unit);
+  await setUp("new");
+  assertEquals(Deno.readLinkSync(host.root + unit), "/dev/null");
+});
+
 test("a build that does not start is put back, wherever the step is killed", async (host) => {
   await host.upload("a");
   await host.step("configure", ["a", "", ""]);

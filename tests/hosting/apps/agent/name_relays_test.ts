@@ -7,7 +7,11 @@ import {
   programsOf,
   readApplication,
 } from "../../../../lib/hosting/apps/config/mod.ts";
-import { FIRST_NAME_PORT, NAME_PORT_RANGE } from "../../../../lib/hosting/apps/limits.ts";
+import {
+  FIRST_NAME_PORT,
+  FIRST_NAME_RELAY_PORT,
+  NAME_PORT_RANGE,
+} from "../../../../lib/hosting/apps/limits.ts";
 import { claimsOf } from "../../../../lib/hosting/apps/master/checks/claims.ts";
 import { directoryOf } from "../../../../lib/hosting/apps/peers/mod.ts";
 import type { Relay, RelayHold } from "../../../../lib/hosting/web/mod.ts";
@@ -83,7 +87,10 @@ Deno.test("a route keeps its port while it is held, and no other route gets it",
   first[Symbol.dispose]();
   first[Symbol.dispose]();
   // With few ports left, the other projects go round the range several times.
-  const all = Array.from({ length: NAME_PORT_RANGE }, (_, at) => ({ port: FIRST_NAME_PORT + at }));
+  const all = Array.from(
+    { length: NAME_PORT_RANGE },
+    (_, at) => ({ port: FIRST_NAME_RELAY_PORT + at }),
+  );
   relays.reserve(all.filter((each) => (each.port - port) % 200 !== 0));
   for (let at = 0; at < 50; at++) {
     const other = { ...fileWith(), project: `other${at}` };

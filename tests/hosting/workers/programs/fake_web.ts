@@ -18,8 +18,6 @@ export class FakeWeb implements WebPorts {
   readonly broken = new Set<number>();
   /** The ports of workers that listen on all interfaces. */
   readonly exposed = new Set<number>();
-  /** The ports that were reserved for pasta to bind. */
-  readonly forwarded: number[] = [];
   /** The requests in flight to all workers; a worker is drained only after `finishRequests`. */
   inFlight = 0;
   /** The finished requests. */
@@ -53,12 +51,8 @@ export class FakeWeb implements WebPorts {
     resume: () => void this.#told.push("resume"),
     stop: () => Promise.resolve(),
   };
-  readonly isExposed = (port: number): boolean => this.exposed.has(port);
-  readonly freePort = (isForwarded: boolean): Promise<number> => {
-    const port = ++this.#lastPort;
-    if (isForwarded) this.forwarded.push(port);
-    return Promise.resolve(port);
-  };
+  readonly isExposed = (port: number): Promise<boolean> => Promise.resolve(this.exposed.has(port));
+  readonly workerPorts = { reserve: () => Promise.resolve(++this.#lastPort), release() {} };
   readonly check = (port: number): Promise<string | undefined> =>
     Promise.resolve(this.broken.has(port) ? "GET /up answered 503" : undefined);
 

@@ -11,14 +11,14 @@ Deno.test("a port stays open while it is held or has a worker, and no longer", a
   const web = new WebWorkers(
     host,
     new SystemClock(),
-    { ...program, input() {}, warn() {} },
+    { ...program, input() {}, warn() {}, reject: () => false },
     "active",
   );
-  await web.prepare(1, false);
+  await web.prepare(1);
   const release = web.hold(1_000);
   web.ended(1);
   // A revert starts the next worker before the stop of the last one has been handled.
-  await Promise.all([web.prepare(2, false), web.close()]);
+  await Promise.all([web.prepare(2), web.close()]);
   await release();
   const releaseAgain = web.hold(1_000);
   web.ended(2);

@@ -1,7 +1,6 @@
 import { assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import { exposureText } from "../../../../lib/base/wire/mod.ts";
 import type { ProgramOptions, ServedProgram } from "../../../../lib/hosting/workers/mod.ts";
-import { isExposed } from "../../../../lib/hosting/workers/programs/loopback.ts";
 import { withPort } from "../../../../lib/hosting/workers/programs/web_workers.ts";
 import { planOf, ProgramMachine } from "./program_machine.ts";
 
@@ -171,15 +170,27 @@ Deno.test("a version that listens on all interfaces is named once, until one doe
   assertEquals(await reload(), [[], undefined]);
 });
 
-Deno.test("a loopback listener is not exposed, but one that covers other addresses is", {
-  ignore: Deno.build.os !== "linux",
-}, () => {
-  using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-  const { port } = listener.addr;
-  assertEquals(isExposed(port), false);
-  // It stands in for 0.0.0.0, since tests stay on loopback.
-  using _other = Deno.listen({ hostname: "127.0.0.2", port });
-  assertEquals(isExposed(port), true);
+Deno.test("a protected or HTTPS site fails its trial if it is exposed, but starts without one", async () => {
+  const guards = [
+    { allowFrom: ["192.0.2.7"] },
+    { forwardAuth: { url: "http://127.0.0.1:4180/" } },
+    { tls: { cert: "cert.pem", key: "key.pem" } },
+  ];
+  for (const guard of guards) {
+    const { machine, web, program } = await serving({ workers: 1 });
+    const plans = [
+      planOf("web", { ...WEB, workers: 1, minHealthyMs: 0, http: { port: 80, ...guard } }),
+    ];
+    web.exposed.add(2).add(3).add(4);
+    assertStringIncludes(
+      String(await machine.done(machine.programs.become(plans))),
+      exposureText("*:2"),
+    );
+    assertEquals(web.rotation, [[1], []]);
+    await machine.done(machine.programs.become(plans, { trial: false }));
+    assertEquals(web.rotation, [[3], []]);
+    assertEquals([await machine.done(program.reload()), web.rotation], [undefined, [[4], []]]);
+  }
 });
 
 Deno.test("a version is failing from its third 5xx in a row until a request succeeds", async () => {
@@ -194,20 +205,4 @@ Deno.test("a version is failing from its third 5xx in a row until a request succ
   assertEquals(await after("5xx", "5xx", "5xx"), true);
   await machine.done(program.reload());
   assertEquals([await after("5xx"), await after("5xx", "5xx")], [false, true]);
-});
-
-Deno.test("only the ports of workers in images are reserved for pasta", async () => {
-  const { machine, web } = await serving();
-  const isolation = { image: { network: { listen: 80, reachable: () => [] } } };
-  const ports = { numbers: [80, 25], published: [] };
-  const plans = [
-    planOf("site", { ...WEB, http: { port: 81 } }),
-    { ...planOf("cache", { command: ["daemon"], protocol: "none" }), tcp: {} },
-    { ...planOf("named", { ...WEB, http: { port: 82 } }), ports },
-    { ...planOf("mail", { command: ["daemon"], protocol: "none" }), ports },
-  ];
-  for (const plan of plans) {
-    await machine.done(machine.programs.run({ ...plan, isolation } as never));
-  }
-  assertEquals(web.forwarded, [2, 3, 4, 5, 6, 7]);
 });

@@ -17,6 +17,7 @@ import { SimulatedSockets, type Site } from "./simulated_sockets.ts";
 import "../../../support/preloaded.ts";
 import "../../../../lib/hosting/web/mod.ts";
 import "../../../../lib/hosting/workers/programs/loopback.ts";
+import "../../../../lib/hosting/workers/programs/worker_ports.ts";
 import "../../../../lib/hosting/workers/programs/mod.ts";
 
 // Its first import takes real time, in which a call would time out.

@@ -154,7 +154,7 @@ export class SimulatedSockets implements Disposable {
     if (this.#isTaken(listener)) {
       return queueMicrotask(() => server.emit("error", socketError("EADDRINUSE")));
     }
-    if (!["0.0.0.0", "127.0.0.1", this.#address].includes(at.host)) {
+    if (!["0.0.0.0", this.#address].includes(at.host) && !at.host.startsWith("127.")) {
       return queueMicrotask(() => server.emit("error", socketError("EADDRNOTAVAIL")));
     }
     this.#listeners.add(listener);
@@ -171,7 +171,9 @@ export class SimulatedSockets implements Disposable {
   #patchClients(): void {
     this.#patchMethod(net.Socket, "connect", (socket, first) => {
       // `net.connect` passes its arguments as an array.
-      const [{ port }, connected] = Array.isArray(first) ? first : [{ port: first }];
+      const [{ port, host = "127.0.0.1" }, connected] = Array.isArray(first)
+        ? first
+        : [{ port: first }];
       if (connected) socket.once("connect", connected);
       socket._read = () => {};
       socket._write = (head, _encoding, written) => {
@@ -180,7 +182,7 @@ export class SimulatedSockets implements Disposable {
       };
       this.#world.after(LOOPBACK_MS, () => {
         if (socket.destroyed) return;
-        if (this.workers.has(port)) socket.emit("connect");
+        if (host === "127.0.0.1" && this.workers.has(port)) socket.emit("connect");
         else socket.emit("error", socketError("ECONNREFUSED"));
       });
       return socket;

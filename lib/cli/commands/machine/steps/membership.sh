@@ -90,5 +90,7 @@ step_disable() {
   recorded node | write 644 "$ETC/removed"
   quietly systemctl disable --now muster
   systemctl reset-failed muster 2>/dev/null || true
+  remove_ports_unit
+  nft delete table inet muster 2>/dev/null || true
   rm -f "$ETC/token" "$ETC/founder" "$ETC/machines.json" "$(data_directory)/admin.token"
 }

@@ -15,6 +15,7 @@ import restore from "./restore.sh" with { type: "text" };
 import runStep from "./run_step.sh" with { type: "text" };
 import upgrade from "./upgrade.sh" with { type: "text" };
 import userPool from "./user_pool.sh" with { type: "text" };
+import workerPorts from "./worker_ports.sh" with { type: "text" };
 
 /** The whole script. The files between the first and the last only define names. */
 export const STEPS: string = [
@@ -25,6 +26,7 @@ export const STEPS: string = [
   builds,
   membership,
   userPool,
+  workerPorts,
   restore,
   migrations,
   upgrade,

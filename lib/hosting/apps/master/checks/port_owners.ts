@@ -3,6 +3,7 @@
  */
 import { ClusterError } from "../../../../base/core/mod.ts";
 import { programOfRoute } from "../../../routes/mod.ts";
+import { FIRST_WORKER_PORT, LAST_WORKER_PORT } from "../../../workers/mod.ts";
 import { suggestion } from "../../../../base/core/shapes/mod.ts";
 import {
   type Application,
@@ -41,6 +42,7 @@ export function checkPorts(app: string, application: Application | undefined, ap
     );
   }
   if (application === undefined) return;
+  checkReachable([...publishedPortsOf(application), ...publicPortsOf(application)]);
   const wanted = [...boundPorts(application), ...publicPortsOf(application)];
   checkFree(wanted, others.flatMap(publishedPortsOf), "published");
   checkFree(wanted, others.flatMap(boundPorts), "private");
@@ -63,6 +65,16 @@ function boundPorts(application: Application): PrivatePort[] {
     ...publishedPortsOf(application),
   ]
     .map(({ program, port }) => ({ program: programOfRoute(program), port }));
+}
+
+/** Refuses a port that hosts close to other machines, because it is for workers. */
+function checkReachable(open: PrivatePort[]): void {
+  const closed = open.find(({ port }) => port >= FIRST_WORKER_PORT && port <= LAST_WORKER_PORT);
+  if (closed === undefined) return;
+  throw refusal(
+    `${closed.program} cannot have port ${closed.port}, which is for workers: ` +
+      `choose one below ${FIRST_WORKER_PORT}`,
+  );
 }
 
 function checkFree(wanted: PrivatePort[], taken: PrivatePort[], kind: string): void {

@@ -43,6 +43,7 @@ Deno.test("a private port has one owner, and stays while it is used", () => {
     [fileOf("blog", { tcp }), [recordOf(moved, db)], "the private port of db/main"],
     [fileOf("blog", { http: tcp }), used, "the private port of db/main"],
     [moved, [recordOf(site)], "the HTTP port of blog/main"],
+    [fileOf("blog", { http: { port: 62_000 } }), [], "is for workers"],
     [shop, [], "deploy db first"],
     [shop, [recordOf(fileOf("db"), db)], "no such program"],
     [shop, [recordOf(db, null)], "is removing"],
