@@ -69,6 +69,14 @@ Deno.test("the tree is there to be read", () => {
   assertEquals(PROGRAM.some(({ path }) => path === "lib/base/core/limits.ts"), true);
 });
 
+Deno.test("no file is read whole without a limit", () => {
+  const texts = [
+    'Deno.readTextFileSync("a");',
+    'import { readFile as a } from "node:fs/promises";',
+  ];
+  for (const text of texts) assertEquals(lintFaults(plant("lib/cli/a.ts", text)).length, 1, text);
+});
+
 Deno.test("`deno lint` applies our rules, and no file is exempt from them", () => {
   assertEquals(manifest.lint.plugins, ["./tests/tidy/lint_plugin.ts"]);
   assertEquals(manifest.lint.rules.exclude.filter((rule) => rule.startsWith("muster")), []);

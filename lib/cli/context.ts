@@ -114,8 +114,8 @@ export interface CommandContext {
    * @param makesFolder whether to create a missing directory. Default: `isSecret`.
    */
   replaceFile(path: string, isSecret?: boolean, makesFolder?: boolean): Promise<FileSink>;
-  /** Reads a text file; `NOT_PERMITTED` names the missing permission. */
-  readFile(path: string): Promise<string>;
+  /** Reads a text file, by default up to `TEXT_FILE_BYTES`; `NOT_PERMITTED` names a permission. */
+  readFile(path: string, limitBytes?: number): Promise<string>;
   /** Reads an environment variable if that is permitted. It never prompts. */
   environment(name: string): string | undefined;
   /** Like `environment`, for a credential: programs started afterwards do not inherit it. */

@@ -82,7 +82,7 @@ export function systemContext(early?: EarlySignals): CommandContext {
     openDataFolder: async (folder, wait) => (await disk()).openDataFolder(folder, wait),
     makeDataFolder: async (folder, fill) => (await disk()).makeDataFolder(folder, fill),
     replaceFile: async (...args) => (await disk()).replaceFile(...args),
-    readFile: async (path) => (await disk()).readFile(path),
+    readFile: async (...args) => (await disk()).readFile(...args),
     environment: (name) =>
       COLLECTOR_HEADERS.test(name) ? takeSecret(name) : secrets.get(name) ?? readVariable(name),
     takeSecret,

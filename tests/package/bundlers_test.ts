@@ -9,7 +9,7 @@ import { outputOf } from "../support/output_of.ts";
 /** What a client may contain. Of `state/store` that is only constants and the checks of values. */
 const CLIENT_SOURCES = new RegExp(`^lib/(?:base/|cluster/|messaging/)?(?:${
   [
-    "(?:client|connect|contracts|core|std|streams|transport|wire)/",
+    "(?:client|connect|contracts|core|std|streams|transport|whole_files|wire)/",
     "(?:pubsub|queues|transactions)/(?:client|protocol|fanout)/",
     "previous_release/capabilities",
     "rpc/(?!rpc|service_registry)",

@@ -83,7 +83,7 @@ export const FILE_GROUPS: ReadonlySet<string> = new Set([
 ]);
 
 /** The capabilities that any other may import. */
-const EVERYWHERE: readonly string[] = ["core", "migrations", "previous_release"];
+const EVERYWHERE: readonly string[] = ["core", "migrations", "previous_release", "whole_files"];
 
 /**
  * What each capability may import besides `EVERYWHERE` and `std`, separated by spaces. A row
@@ -97,6 +97,7 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
   etcd_protocol: "",
   simulation: "",
   streams: "",
+  whole_files: "",
   wire: "",
   io: "etcd_protocol wire",
   transport: "wire",

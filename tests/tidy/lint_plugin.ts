@@ -68,6 +68,13 @@ const ASSIGNED_LATE: ReadonlySet<string> = new Set([
 /** The only file that may listen to an abort signal itself. */
 const ON_ABORT = "lib/base/core/waiting/on_abort.ts";
 
+/** These read without a limit: what is embedded in the binary, or what they have just written. */
+const READ_OWN_FILES: readonly string[] = [
+  "lib/cli/package/embedded_program.ts",
+  "lib/hosting/backups/member/consistency/changes.ts",
+  "lib/hosting/backups/member/consistency/files.ts",
+];
+
 /** The files that connect a node's parts. */
 const NODE_WIRING: readonly string[] = ["lib/node/wiring.ts", "lib/node/secured_node.ts"];
 
@@ -76,6 +83,7 @@ export const NAMED_FILES: readonly string[] = [
   ...WAITING_FILES,
   ...ASSIGNED_LATE,
   ON_ABORT,
+  ...READ_OWN_FILES,
   ...NODE_WIRING,
   ...TEST_IMPORT_PATHS,
 ];
@@ -137,6 +145,27 @@ export default {
             const isAbort = event?.type === "Literal" && event.value === "abort";
             if (isAbort && member.property.name === "addEventListener") {
               context.report({ node, message });
+            }
+          },
+        };
+      },
+    },
+    "whole-files": {
+      create(context) {
+        const path = pathOf(context);
+        if (!isOfProgram(path) || READ_OWN_FILES.includes(path)) return {};
+        const message = "a file may have any size: read it through base/whole_files";
+        const check = (node: Deno.lint.Node) => {
+          if (node.type !== "Identifier" || !/^read(Text)?File(Sync)?$/.test(node.name)) return;
+          context.report({ node, message });
+        };
+        return {
+          'MemberExpression[object.name="Deno"]': ({ property }: Deno.lint.MemberExpression) =>
+            check(property),
+          ImportDeclaration({ source, specifiers }) {
+            if (!source.value.startsWith("node:fs")) return;
+            for (const each of specifiers) {
+              if (each.type === "ImportSpecifier") check(each.imported);
             }
           },
         };

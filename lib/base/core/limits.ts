@@ -130,6 +130,10 @@ export const LEASE_MAX_MS = 86_400_000;
 
 // ---- command line ----
 
+/** Bytes of a file that a person wrote or chose. The largest, a bundle of CAs, has 250 kB. */
+export const TEXT_FILE_BYTES = 4_194_304;
+/** Bytes of a file that Muster wrote itself, such as a log of SQLite: a guard against a fault. */
+export const OWN_FILE_BYTES = 4_294_967_296;
 /** Bytes of a `.env` file, also after expansion: about what a system lets a process inherit. */
 export const ENV_FILE_BYTES = 1_048_576;
 /** Milliseconds per dial when a command fails over: shorter than usual, as other members remain. */

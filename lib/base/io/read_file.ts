@@ -1,4 +1,5 @@
 import { ClusterError, decodeFile, diskMessageOf, messageOf } from "../core/mod.ts";
+import { FileTooLarge, readWhole, readWholeStream } from "../whole_files/mod.ts";
 
 const STANDARD_STREAMS = ["stdin", "stdout", "stderr"] as const;
 
@@ -16,14 +17,14 @@ export function standardStreamAt(path: string): typeof STANDARD_STREAMS[number] 
  * Reads a text file in UTF-8, or in UTF-16 with a byte order mark.
  *
  * @throws {ClusterError} `NOT_PERMITTED` with the missing permission or the failure; `BAD_REQUEST`
- * for another encoding.
+ * for another encoding, or beyond `limitBytes`, which is `TEXT_FILE_BYTES` by default.
  */
-export async function readFile(path: string): Promise<string> {
+export async function readFile(path: string, limitBytes?: number): Promise<string> {
   checkFilePermission("read", path);
   const bytes = await useFile(path, () =>
-    Deno.readFile(path).catch((error) => {
-      if (standardStreamAt(path) !== "stdin") throw error;
-      return new Response(Deno.stdin.readable).bytes();
+    readWhole(path, limitBytes).catch((error) => {
+      if (error instanceof FileTooLarge || standardStreamAt(path) !== "stdin") throw error;
+      return readWholeStream(Deno.stdin.readable, limitBytes);
     }));
   try {
     return decodeFile(bytes);
@@ -59,7 +60,8 @@ export async function useFile<T>(path: string, use: () => Promise<T>): Promise<T
       : error instanceof Deno.errors.NotCapable && error.message.includes("--allow-all")
       ? "Deno opens it only with --allow-all: name a regular file, a pipe or /dev/stdin"
       : diskMessageOf(error);
-    throw new ClusterError("NOT_PERMITTED", `Cannot use the file ${path}: ${why}`, {
+    const code = error instanceof FileTooLarge ? "BAD_REQUEST" : "NOT_PERMITTED";
+    throw new ClusterError(code, `Cannot use the file ${path}: ${why}`, {
       cause: error,
     });
   }

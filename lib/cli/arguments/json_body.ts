@@ -97,7 +97,8 @@ function excerpt(before: readonly string[], after: readonly string[]): string {
 }
 
 const SPACE = /[ \t\n\r]*/y;
-const STRING = /"(?:[^"\\\p{Cc}]|[\x7f-\x9f]|\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4}))*"?/uy;
+/** One piece of a string. Repeating it within the pattern would overflow the stack. */
+const STRING_PIECE = /[^"\\\p{Cc}]{1,4096}|[\x7f-\x9f]|\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4})/uy;
 const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 const WORDS = ["true", "false", "null"];
 
@@ -127,9 +128,9 @@ export function jsonFaultAt(text: string): number {
       wants = "more";
     } else if (wants.startsWith("key")) {
       if (next !== '"') return at;
-      const end = at + lengthOf(STRING, text, at);
-      if (!isWholeString(text, at, end)) return end;
-      at = end + lengthOf(SPACE, text, end);
+      at = endOfContents(text, at);
+      if (text.charAt(at) !== '"') return at;
+      at += 1 + lengthOf(SPACE, text, at + 1);
       if (text.charAt(at) !== ":") return at;
       at++;
       wants = "value";
@@ -137,9 +138,14 @@ export function jsonFaultAt(text: string): number {
       closers.push(next === "{" ? "}" : "]");
       wants = next === "{" ? "key-or-end" : "value-or-end";
       at++;
+    } else if (next === '"') {
+      at = endOfContents(text, at);
+      if (text.charAt(at) !== '"') return at;
+      at++;
+      wants = "more";
     } else {
       const end = at + scalarLength(text, at);
-      if (end === at || (next === '"' && !isWholeString(text, at, end))) return end;
+      if (end === at) return end;
       at = end;
       wants = "more";
     }
@@ -147,14 +153,15 @@ export function jsonFaultAt(text: string): number {
 }
 
 function scalarLength(text: string, at: number): number {
-  if (text.charAt(at) === '"') return lengthOf(STRING, text, at);
   const word = WORDS.find((each) => text.startsWith(each, at));
   return word === undefined ? lengthOf(NUMBER, text, at) : word.length;
 }
 
-function isWholeString(text: string, from: number, end: number): boolean {
-  return end - from >= 2 && text.charAt(end - 1) === '"' &&
-    (/\\*$/.exec(text.slice(from, end - 1)) as RegExpExecArray)[0].length % 2 === 0;
+/** Where a string's valid contents end: at its closing quote, or else at a fault. */
+function endOfContents(text: string, quoteAt: number): number {
+  let at = quoteAt + 1;
+  for (let length; (length = lengthOf(STRING_PIECE, text, at)) > 0;) at += length;
+  return at;
 }
 
 function lengthOf(shape: RegExp, text: string, at: number): number {

@@ -1,4 +1,6 @@
 import { createHash } from "node:crypto";
+import { readWhole } from "../../base/whole_files/mod.ts";
+import { UNPACKED_BYTES } from "./limits.ts";
 import { downloadPackage } from "./download.ts";
 
 /** The processors that have a package, as npm names them. */
@@ -38,7 +40,7 @@ export async function denoBinary(
 ): Promise<Uint8Array> {
   const { os, arch, standalone } = Deno.build;
   if (!standalone && os === "linux" && architectureOf(arch) === architecture) {
-    const own = await Deno.readFile(Deno.execPath());
+    const own = await readWhole(Deno.execPath(), UNPACKED_BYTES);
     if (digestOf(own) === DENO_DIGESTS[architecture]) return own;
   }
   const name = `@deno/linux-${architecture}-glibc`;

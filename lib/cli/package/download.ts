@@ -1,6 +1,7 @@
 import { Buffer } from "node:buffer";
 import { messageOf } from "../../base/core/mod.ts";
-import { DOWNLOAD_BYTES, DOWNLOAD_IDLE_MS } from "./limits.ts";
+import { readWhole } from "../../base/whole_files/mod.ts";
+import { DOWNLOAD_BYTES, DOWNLOAD_IDLE_MS, UNPACKED_BYTES } from "./limits.ts";
 import { unpackTar } from "./tar.ts";
 
 /**
@@ -44,7 +45,7 @@ async function packWithNpm(specifier: string): Promise<Uint8Array | undefined> {
     const { success, stderr } = isUnlisted ? await pack("--prefer-online") : cached;
     const [file] = Deno.readDirSync(directory);
     if (!success || file === undefined) throw new Error(new TextDecoder().decode(stderr).trim());
-    return await Deno.readFile(`${directory}/${file.name}`);
+    return await readWhole(`${directory}/${file.name}`, UNPACKED_BYTES);
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return undefined;
     throw error;

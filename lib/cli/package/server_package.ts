@@ -1,4 +1,6 @@
 import { ClusterError, messageOf, VERSION } from "../../base/core/mod.ts";
+import { readWhole, readWholeSync } from "../../base/whole_files/mod.ts";
+import { UNPACKED_BYTES } from "./limits.ts";
 import {
   type Architecture,
   ARCHITECTURES,
@@ -80,7 +82,7 @@ function encode(value: unknown): Uint8Array {
 function filesIn(directory: string, prefix: string): [string, Uint8Array][] {
   return [...Deno.readDirSync(directory)].filter(({ isDirectory }) => !isDirectory)
     .map(({ name }) => name).sort()
-    .map((name) => [`${prefix}/${name}`, Deno.readFileSync(`${directory}/${name}`)]);
+    .map((name) => [`${prefix}/${name}`, readWholeSync(`${directory}/${name}`, UNPACKED_BYTES)]);
 }
 
 /**
@@ -90,7 +92,7 @@ function filesIn(directory: string, prefix: string): [string, Uint8Array][] {
  */
 export async function readPackage(path: string): Promise<ServerPackage> {
   try {
-    const bytes = await Deno.readFile(path);
+    const bytes = await readWhole(path, UNPACKED_BYTES);
     const files = unpackTar(bytes);
     const top = [...files.keys()].find((name) => /^[^/]+\/bin\/muster$/.test(name))?.split("/")[0];
     const manifest = files.get(`${top}/build.json`);

@@ -1,4 +1,4 @@
-import { messageOf, type OpenSqlPool } from "../../base/core/mod.ts";
+import { messageOf, type OpenSqlPool, repeatedKeyIn } from "../../base/core/mod.ts";
 import type { FurtherPart } from "../../node/mod.ts";
 import { resourcesPart } from "../../messaging/transactions/resources/mod.ts";
 import { jsonFaultAt } from "../arguments/json_body.ts";
@@ -38,10 +38,6 @@ function parseResources(text: string): unknown {
         "without comments or trailing commas",
     );
   }
-  const values = Object.values(urls ?? {});
-  const strings = text.match(/"(?:[^"\\]|\\.)*"/g) ?? [];
-  if (values.every((value) => typeof value === "string") && strings.length > 2 * values.length) {
-    throw new TypeError("A resource is named twice");
-  }
+  if (repeatedKeyIn(text) !== undefined) throw new TypeError("A resource is named twice");
   return urls;
 }

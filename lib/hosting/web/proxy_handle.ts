@@ -1,5 +1,6 @@
 import { ClusterError, Ending, maskedSecrets, messageOf, type Timer } from "../../base/core/mod.ts";
 import { siteHosts } from "../routes/mod.ts";
+import { readWhole } from "../../base/whole_files/mod.ts";
 import {
   certifiedRoute,
   inheritedCertificates,
@@ -359,7 +360,7 @@ async function readCertificate(
       throw new ClusterError("NOT_PERMITTED", `${what}: give the permission --allow-read=${path}`);
     }
     try {
-      if (isolation === undefined) return await Deno.readTextFile(path);
+      if (isolation === undefined) return new TextDecoder().decode(await readWhole(path));
       return new TextDecoder().decode(processes.readEnvFile?.(tls[field], cwd, isolation));
     } catch (cause) {
       throw new ClusterError("BAD_REQUEST", `${what}: ${messageOf(cause)}`, { cause });

@@ -163,3 +163,12 @@ Deno.test("two arguments of call are SERVICE and JSON when the second is meant a
     false,
   ]);
 });
+
+Deno.test("a string of many megabytes overflows no stack", () => {
+  const long = "a".repeat(9_000_000);
+  assertEquals(parseFile("f", `["${long}"]`), [long]);
+  assertThrows(() => parseFile("f", `["${long}",1e400]`), Error, "out of range");
+  for (const text of [`["${long}`, `["${"\\\\".repeat(200_000)}a",`]) {
+    assertEquals(jsonFaultAt(text), text.length);
+  }
+});

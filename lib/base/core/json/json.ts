@@ -64,7 +64,7 @@ export function nestingFault(value: unknown, levels: number): NestingFault | und
  * keeps 15 digits (`DBL_DIG` in C).
  */
 const STRINGS_AND_LONG_NUMBERS =
-  /"[^"\\]*(?:\\.[^"\\]*)*"|(?<![\d.])-?(?:\d[\d.]{15,}(?:[eE][+-]?\d+)?|\d[\d.]*[eE][+-]?\d+)/gs;
+  /"|(?<![\d.])-?(?:\d[\d.]{15,}(?:[eE][+-]?\d+)?|\d[\d.]*[eE][+-]?\d+)/gs;
 /** Characters of a number that an error shows: enough to find it. */
 const SHOWN = 60;
 const QUOTE = 0x22;
@@ -115,13 +115,25 @@ export function endOfString(text: string, from: number): number {
 }
 
 /**
+ * The matches of a global pattern, where a quote stands for its whole string. A pattern for the
+ * string itself would need stack for each character, and overflow on a few megabytes.
+ */
+function* tokensIn(json: string, pattern: RegExp): Generator<string> {
+  const search = new RegExp(pattern);
+  for (let found; (found = search.exec(json)) !== null;) {
+    if (found[0] === '"') search.lastIndex = endOfString(json, found.index) + 1;
+    yield json.slice(found.index, search.lastIndex);
+  }
+}
+
+/**
  * Finds a number in a JSON text that would change: see {@linkcode numberFault}.
  *
  * @returns an error message for the first one; `undefined` without any.
  */
 export function inexactNumberIn(json: string): string | undefined {
   if (!mayHaveInexactNumber(json)) return undefined;
-  for (const [token] of json.matchAll(STRINGS_AND_LONG_NUMBERS)) {
+  for (const token of tokensIn(json, STRINGS_AND_LONG_NUMBERS)) {
     const fault = token.startsWith('"') ? undefined : numberFault(token);
     if (fault !== undefined) return fault;
   }
@@ -164,7 +176,7 @@ function significantDigits(number: string): string {
 }
 
 /** Matches strings, and the punctuation that shows which object a key belongs to. */
-const STRINGS_AND_MARKS = /"(?:[^"\\]|\\.)*"|[{}[\]:]/gs;
+const STRINGS_AND_MARKS = /["{}[\]:]/g;
 
 /**
  * Returns an error message for the first duplicate key in valid JSON, if there is one. `JSON.parse`
@@ -173,7 +185,7 @@ const STRINGS_AND_MARKS = /"(?:[^"\\]|\\.)*"|[{}[\]:]/gs;
 export function repeatedKeyIn(json: string): string | undefined {
   const objects: (Set<string> | undefined)[] = [];
   let last = "";
-  for (const [token] of json.matchAll(STRINGS_AND_MARKS)) {
+  for (const token of tokensIn(json, STRINGS_AND_MARKS)) {
     if (token === "{" || token === "[") {
       // Too deep, so it is refused elsewhere. A MiB of brackets would take 250 ms here.
       if (objects.push(undefined) > MESSAGE_DEPTH) return undefined;

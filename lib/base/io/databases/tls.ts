@@ -2,6 +2,7 @@ import { createPrivateKey } from "node:crypto";
 import { checkServerIdentity, type PeerCertificate } from "node:tls";
 import { readPem } from "../../core/mod.ts";
 import { chainError } from "../server_certificate.ts";
+import { FileTooLarge, readWholeText } from "../../whole_files/mod.ts";
 import { refusal } from "./failures.ts";
 import type { Pem, TlsOptions } from "./tls_options.ts";
 
@@ -66,8 +67,9 @@ function read(pem: Pem): string {
     throw refusal(`TLS failed: Deno needs --allow-read for the file of ${pem.option}`);
   }
   try {
-    return Deno.readTextFileSync(pem.path);
+    return readWholeText(pem.path);
   } catch (error) {
-    throw refusal(`TLS failed: cannot read the file of ${pem.option} (${(error as Error).name})`);
+    const why = error instanceof FileTooLarge ? error.message : (error as Error).name;
+    throw refusal(`TLS failed: cannot read the file of ${pem.option} (${why})`);
   }
 }

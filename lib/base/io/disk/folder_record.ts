@@ -1,5 +1,6 @@
 import { crc32 } from "node:zlib";
 import { isJsonObject } from "../../core/mod.ts";
+import { FileTooLarge, readWholeText } from "../../whole_files/mod.ts";
 import { type Held, NOTHING_HELD } from "./held.ts";
 import { RECORD_FILE } from "./folder_files.ts";
 import { syncFolder } from "./file_access.ts";
@@ -47,9 +48,10 @@ export class FolderRecord {
   static read(folder: string): FolderRecord | "damaged" | undefined {
     let text: string;
     try {
-      text = new TextDecoder().decode(Deno.readFileSync(`${folder}/${RECORD_FILE}`));
+      text = readWholeText(`${folder}/${RECORD_FILE}`);
     } catch (error) {
       if (error instanceof Deno.errors.NotFound) return undefined;
+      if (error instanceof FileTooLarge) return "damaged";
       throw error;
     }
     const slots = text.split("\n").map(parseSlot).filter((slot) => slot !== undefined);

@@ -1,3 +1,5 @@
+import { readWholeSync } from "../../whole_files/mod.ts";
+import { OWN_FILE_BYTES } from "../../core/mod.ts";
 import { PREFETCH_BYTES } from "./limits.ts";
 import { Prefetcher } from "./prefetcher.ts";
 import { SyncedFile } from "./synced_file.ts";
@@ -22,7 +24,7 @@ export class WalFile extends SyncedFile {
   /** The WAL's contents; empty if there is none. */
   static read(database: string): Uint8Array {
     try {
-      return Deno.readFileSync(`${database}-wal`);
+      return readWholeSync(`${database}-wal`, OWN_FILE_BYTES);
     } catch (error) {
       if (error instanceof Deno.errors.NotFound) return new Uint8Array();
       throw error;

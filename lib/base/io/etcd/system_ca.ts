@@ -1,3 +1,5 @@
+import { readWholeText } from "../../whole_files/mod.ts";
+
 /** The CA bundles of Debian and Alpine, Red Hat, SUSE, and macOS. */
 const BUNDLES = [
   "/etc/ssl/certs/ca-certificates.crt",
@@ -20,7 +22,7 @@ export function systemCa(): string | undefined {
   for (const path of [readVariable("SSL_CERT_FILE"), ...BUNDLES]) {
     if (!path || !isGranted({ name: "read", path })) continue;
     try {
-      return Deno.readTextFileSync(path);
+      return readWholeText(path);
     } catch {
       // This system keeps it elsewhere.
     }

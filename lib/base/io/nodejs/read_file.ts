@@ -1,5 +1,6 @@
-import { readFile as readWithNode } from "node:fs/promises";
+import { createReadStream } from "node:fs";
 import { ClusterError, decodeFile, diskMessageOf } from "../../core/mod.ts";
+import { readWholeStream } from "../../whole_files/mod.ts";
 
 /**
  * Reads a text file on Node.js.
@@ -8,7 +9,7 @@ import { ClusterError, decodeFile, diskMessageOf } from "../../core/mod.ts";
  */
 export async function readFile(path: string): Promise<string> {
   try {
-    return decodeFile(await readWithNode(path));
+    return decodeFile(await readWholeStream(createReadStream(path)));
   } catch (cause) {
     const reason = `Cannot use the file ${path}: ${diskMessageOf(cause)}`;
     throw new ClusterError("NOT_PERMITTED", reason, { cause });

@@ -6,6 +6,7 @@ import {
   STOP_SIGNALS,
   type StopSignal,
 } from "../../core/mod.ts";
+import { readWholeText } from "../../whole_files/mod.ts";
 import { endGroup } from "./group_exit.ts";
 import { type GroupSignals, groupSignals } from "./process_group.ts";
 import { processTable } from "./process_table.ts";
@@ -67,7 +68,7 @@ export class GroupRecord {
   /** Ends the groups of the previous run. Never rejects. */
   async endOrphans(): Promise<void> {
     try {
-      const recorded: unknown = JSON.parse(Deno.readTextFileSync(this.#path));
+      const recorded: unknown = JSON.parse(readWholeText(this.#path));
       const rows = await processTable();
       const running = new Set<unknown>(rows.map(({ identity }) => identity));
       const orphans = [recorded].flat().filter(isRecordedGroup).filter((

@@ -1,4 +1,5 @@
 import { diskMessageOf, ENV_FILE_BYTES, type Isolation } from "../../core/mod.ts";
+import { readWholeSync } from "../../whole_files/mod.ts";
 import { pathFrom } from "./environment.ts";
 import { readIsolatedFile } from "./read_isolated_file.ts";
 
@@ -11,11 +12,9 @@ export function readEnvFile(file: string, cwd?: string, isolation?: Isolation): 
   }
   if (isolation !== undefined) return readIsolatedFile(path, isolation);
   try {
-    const { isFile, size } = Deno.statSync(path);
     // Reading a pipe or a device could block the node.
-    if (!isFile) throw new Error("it is not a regular file");
-    if (size > ENV_FILE_BYTES) throw new Error(`larger than ${ENV_FILE_BYTES / 2 ** 20} MiB`);
-    return Deno.readFileSync(path);
+    if (!Deno.statSync(path).isFile) throw new Error("it is not a regular file");
+    return readWholeSync(path, ENV_FILE_BYTES);
   } catch (cause) {
     const isMissing = cause instanceof Deno.errors.NotFound;
     const where = path === file ? "" : ` in ${cwd}`;

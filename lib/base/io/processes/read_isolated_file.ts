@@ -1,4 +1,5 @@
 import { ENV_FILE_BYTES, type Isolation, pathSegments } from "../../core/mod.ts";
+import { FileTooLarge } from "../../whole_files/mod.ts";
 
 /** Links in one path, as Linux allows. */
 const LINKS = 40;
@@ -38,7 +39,7 @@ export function readIsolatedFile(path: string, isolation: Isolation): Uint8Array
   }).outputSync();
   if (!success) throw new Error("it is not a regular file that the node may read");
   if (stdout.length <= ENV_FILE_BYTES) return stdout;
-  throw new Error(`larger than ${ENV_FILE_BYTES / 2 ** 20} MiB`);
+  throw new FileTooLarge(ENV_FILE_BYTES);
 }
 
 function isAllowed(path: string, real: string, { release, volumes }: Isolation): boolean {

@@ -6,6 +6,7 @@ import {
   type TerminalWindow,
   utf8Bytes,
 } from "../../core/mod.ts";
+import { readWholeText } from "../../whole_files/mod.ts";
 import { environmentOf } from "./environment.ts";
 import { enterPool, ImageSandbox, TOOL_CAPABILITIES } from "./images/mod.ts";
 import { failureOf, type Launch } from "./launch.ts";
@@ -177,7 +178,7 @@ function accountMounts(host: SandboxHost, directory: string): string[] {
     const path = `${directory}/${name}`;
     // An unchanged file is not written, so that a node starts on a full disk.
     Deno.writeTextFileSync(path, "", { append: true });
-    if (Deno.readTextFileSync(path) !== text) Deno.writeTextFileSync(path, text);
+    if (readWholeText(path) !== text) Deno.writeTextFileSync(path, text);
     return ["--ro-bind", path, `/etc/${name}`];
   });
 }

@@ -1,7 +1,11 @@
 import { posix } from "node:path";
 import { isWithin, type Millis } from "../../core/mod.ts";
+import { readWholeSync } from "../../whole_files/mod.ts";
 import { LINKED_FILES, type SandboxHost } from "./sandbox_host.ts";
 import { LINKS } from "./sandbox_mounts.ts";
+
+/** Bytes of a file that is copied. An `/etc/hosts` that blocks advertisers can have 20 MB. */
+const LINKED_FILE_BYTES = 67_108_864;
 
 /** Milliseconds between two updates of the copies: less than a DNS query's timeout. */
 const UPDATE_MS: Millis = 1_000;
@@ -77,7 +81,9 @@ export class LinkedFiles {
       const path = Deno.realPathSync(file);
       const { isFile, mode } = Deno.statSync(path);
       const isHidden = this.#host.hidden.values().some((top) => isWithin(path, top));
-      if (isFile && (Number(mode) & 0o004) !== 0 && !isHidden) return Deno.readFileSync(path);
+      if (isFile && (Number(mode) & 0o004) !== 0 && !isHidden) {
+        return readWholeSync(path, LINKED_FILE_BYTES);
+      }
     } catch {
       // The service that writes it may not have started yet.
     }
@@ -116,7 +122,7 @@ export class LinkedFiles {
 
 function hasContents(path: string, bytes: Uint8Array): boolean {
   try {
-    const old = Deno.readFileSync(path);
+    const old = readWholeSync(path, LINKED_FILE_BYTES);
     return old.length === bytes.length && old.every((byte, at) => byte === bytes[at]);
   } catch {
     return false;

@@ -1,5 +1,6 @@
 /** Diagnoses scripts that were saved on Windows: with CRLF, a byte order mark, or as UTF-16. */
 import { ENV_FILE_BYTES, type ProgramStart } from "../../core/mod.ts";
+import { readWholeSync } from "../../whole_files/mod.ts";
 import { pathFrom } from "./environment.ts";
 import { filesOfCommand, filesOfScript, type InvokedFile, isShell } from "./invoked_files.ts";
 import { readIsolatedFile } from "./read_isolated_file.ts";
@@ -96,7 +97,7 @@ function beginningOf(path: string, { isolation }: Invocation): string {
   try {
     const isOwn = (top: string) => path.startsWith(`${top}/`);
     if (isolation && ![isolation.release, ...isolation.volumes].some(isOwn)) return "";
-    const bytes = isolation ? readIsolatedFile(path, isolation) : Deno.readFileSync(path);
+    const bytes = isolation ? readIsolatedFile(path, isolation) : readWholeSync(path);
     return new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes.subarray(0, EXAMINED_BYTES));
   } catch {
     return "";

@@ -16,6 +16,8 @@ export const DRAIN_CHECK_MS = 500;
 export const UPLOAD_TRIES = 4;
 /** Milliseconds between lines about an upload in a pipe, so that a CI log shows it alive. */
 export const UPLOAD_LINE_MS = 3_000;
+/** Bytes of the hashes that a deploy saves: three times those of the largest release. */
+export const HASH_CACHE_BYTES = 67_108_864;
 /** Changed files that a dry run lists as text: about two screens. */
 export const DRY_RUN_FILES = 100;
 /** Paths that a deploy names as left out by default: about one line. */

@@ -12,6 +12,7 @@ import { parseFile } from "../../arguments/json_body.ts";
 import type { CommandContext } from "../../context.ts";
 import { UsageError } from "../../exit_code.ts";
 import { formatBytes, sanitize } from "../../terminal/mod.ts";
+import { HASH_CACHE_BYTES } from "./limits.ts";
 
 const APPLICATION_FILE = "services.json";
 /** Splits the path of an application's file into its directory and its name. */
@@ -123,7 +124,7 @@ export class LocalFiles {
   async #readCache(): Promise<HashCache | undefined> {
     const path = this.#cachePath;
     try {
-      const cache = path === undefined ? undefined : JSON.parse(await this.#context.readFile(path));
+      const cache = path && JSON.parse(await this.#context.readFile(path, HASH_CACHE_BYTES));
       return isJsonObject(cache) ? cache as HashCache : undefined;
     } catch {
       return undefined;

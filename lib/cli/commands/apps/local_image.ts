@@ -20,6 +20,7 @@ import {
 } from "../../../base/core/mod.ts";
 import { processesOf } from "../../../hosting/workers/programs/mod.ts";
 import type { CommandContext } from "../../context.ts";
+import { readWholeText } from "../../../base/whole_files/mod.ts";
 import type { AppSession } from "./app_session.ts";
 import { buildArgumentsOf } from "./build_arguments.ts";
 import { checkExcludedFiles, type ImageProject } from "./excluded_files.ts";
@@ -85,9 +86,10 @@ async function readProject(
   const name = imageSourceName(source);
   const ignoreFile = `${directory}/.musterignore`;
   const ignored = files.info(ignoreFile) ? await context.readFile(ignoreFile) : "";
-  const dockerfile = source.dockerfile && await Deno.readTextFile(resolve(directory, name));
+  const dockerfile = source.dockerfile && readWholeText(resolve(directory, name));
   const buildContext = resolve(directory, source.context ?? ".");
-  const dockerignore = await Deno.readTextFile(`${buildContext}/.dockerignore`).catch(() => "");
+  const dockerignore = await Promise.try(readWholeText, `${buildContext}/.dockerignore`)
+    .catch(() => "");
   const otherIgnoreFile = [
     `${name}.dockerignore`,
     `${name}.containerignore`,

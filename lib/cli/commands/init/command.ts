@@ -1,13 +1,14 @@
-import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { existsSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { servicesSchemaText } from "../../../hosting/apps/config/mod.ts";
-import { ClusterError } from "../../../base/core/mod.ts";
+import { ClusterError, diskMessageOf } from "../../../base/core/mod.ts";
 import { COMPOSE_FLAGS } from "../../arguments/compose_flags.ts";
 import { hasFlag } from "../../arguments/flags.ts";
 import type { Command } from "../../command.ts";
 import type { CommandContext } from "../../context.ts";
 import { EXIT, UsageError } from "../../exit_code.ts";
 import { sanitize } from "../../terminal/mod.ts";
+import { readWholeSync } from "../../../base/whole_files/mod.ts";
 import { type Language, LANGUAGES, type ProjectFiles, projectFiles } from "./project_files.ts";
 import { dockerfileApplication, DOCKERFILES } from "./dockerfile.ts";
 import { needsWebProgram, withDomain } from "./domain.ts";
@@ -156,7 +157,12 @@ async function initFromDockerfile(
 
 /** `.env` may also be a virtual environment, or a password manager's pipe. */
 function readIfFile(path: string): Uint8Array | undefined {
-  return statSync(path, { throwIfNoEntry: false })?.isFile() ? readFileSync(path) : undefined;
+  if (!statSync(path, { throwIfNoEntry: false })?.isFile()) return undefined;
+  try {
+    return readWholeSync(path);
+  } catch (cause) {
+    throw new UsageError(sanitize(`Cannot read ${path}: ${diskMessageOf(cause)}`), { cause });
+  }
 }
 
 /** Reads the file at `location` or, if that is a directory, its files that match `names`. */
@@ -174,7 +180,7 @@ function* readFiles(
     const stat = statSync(path);
     if (!stat.isFile()) continue;
     if (stat.size > maxBytes) throw new Error(`${basename(path)} has over ${maxBytes} bytes`);
-    yield { path, bytes: readFileSync(path) };
+    yield { path, bytes: readWholeSync(path, maxBytes) };
   }
 }
 

@@ -18,6 +18,9 @@ export const DOCKERFILES: readonly string[] = ["Dockerfile", "Containerfile"];
 /** The public port if the Dockerfile exposes no port, or a privileged one (below 1024). */
 const PUBLIC_PORT = 3_000;
 
+/** Characters that are kept of a variable: a path fits, and `A=$A$A` cannot grow for ever. */
+const VALUE_CHARACTERS = 4_096;
+
 /** An escaped character, or a string in quotes. */
 const QUOTED = String.raw`\\.|'[^']*'|"(?:\\.|[^"\\])*"`;
 /** `$NAME`, `${NAME}`, `${NAME:-WORD}` or `${NAME:+WORD}`. */
@@ -86,7 +89,7 @@ function lastStage(text: string): Stage {
       case "ARG":
       case "ENV":
         for (const [name, value] of assignmentsOf(rest)) {
-          stage.variables.set(name, expanded(value, variables));
+          stage.variables.set(name, expanded(value, variables).slice(0, VALUE_CHARACTERS));
         }
         break;
       case "EXPOSE":

@@ -22,6 +22,8 @@ import type {
   ConvertedServer,
   InitScript,
 } from "../convert/mod.ts";
+import { FileTooLarge, readWhole } from "../../../base/whole_files/mod.ts";
+import { INIT_SCRIPTS_BYTES } from "../../limits.ts";
 import { checkRedirect, type Redirection } from "./database_move.ts";
 import { type Deployment, errorAbout, labelOf, sendSecrets } from "./deployment.ts";
 import { REPLICATED_HOSTS } from "./limits.ts";
@@ -174,8 +176,11 @@ async function readScript(
 ): Promise<PostgresService["scripts"][number]> {
   const { name } = script;
   if ("text" in script) return { name, bytes: new TextEncoder().encode(script.text) };
-  const bytes = await Deno.readFile(join(project.directory, script.path)).catch((error) => {
-    throw new UsageError(`Cannot read the init script ${script.path}: ${messageOf(error)}`);
+  const path = join(project.directory, script.path);
+  const bytes = await readWhole(path, INIT_SCRIPTS_BYTES).catch((error) => {
+    const advice = error instanceof FileTooLarge ? "; load it with muster postgres import" : "";
+    const reason = messageOf(error) + advice;
+    throw new UsageError(`Cannot read the init script ${script.path}: ${reason}`);
   });
   return { name, bytes };
 }

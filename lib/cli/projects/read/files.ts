@@ -1,9 +1,10 @@
 /** Decides which Compose files the user means, by Docker's rules. */
-import { readFileSync, realpathSync, statSync } from "node:fs";
+import { realpathSync, statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { decodeFile, messageOf } from "../../../base/core/mod.ts";
 import { UsageError } from "../../exit_code.ts";
 import { sanitize } from "../../terminal/mod.ts";
+import { readWholeSync } from "../../../base/whole_files/mod.ts";
 import type { ProjectOptions } from "./project.ts";
 
 /** The names that Docker looks for in a directory, in its order. */
@@ -34,9 +35,8 @@ export function findFiles(options: ProjectOptions): ProjectFiles {
 }
 
 function readText(path: string): string {
-  const bytes = readFileSync(path);
   try {
-    return decodeFile(bytes);
+    return decodeFile(readWholeSync(path));
   } catch (error) {
     throw new UsageError(sanitize(`${path}, ${messageOf(error)}`));
   }

@@ -1,7 +1,8 @@
 /** Examines the files and directories that a project mounts. */
-import { lstatSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
+import { lstatSync, readdirSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from "node:path";
 import type { ComposeModel } from "../model/mod.ts";
+import { readWholeSync } from "../../../base/whole_files/mod.ts";
 import type { ProjectFiles } from "./files.ts";
 import { EXAMINED_ENTRIES, TEXT_BYTES } from "./limits.ts";
 import type { LocalPath } from "./project.ts";
@@ -87,6 +88,6 @@ function examineDirectory(top: string): LocalPath {
 /** A file's exact contents, or `null` if it is long or not text. */
 function readShortText(path: string): string | null {
   if (statSync(path).size > TEXT_BYTES) return null;
-  const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(readFileSync(path));
+  const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(readWholeSync(path));
   return /[\0\ufffd]/.test(text) ? null : text;
 }

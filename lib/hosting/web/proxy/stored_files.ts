@@ -8,11 +8,13 @@ import {
   FILE_PIECE_BYTES,
 } from "../limits.ts";
 import type { AssetEntry } from "../types.ts";
+import { readWholeText } from "../../../base/whole_files/mod.ts";
+import { OWN_FILE_BYTES } from "../../../base/core/mod.ts";
 import type { FileBody, ServedFile } from "./file_response.ts";
 
 /** Reads an index that the node has written, by path. */
 export function readIndex(path: string): Map<string, AssetEntry> {
-  const entries = Deno.readTextFileSync(path).split("\n").slice(0, -1)
+  const entries = readWholeText(path, OWN_FILE_BYTES).split("\n").slice(0, -1)
     .map((line): AssetEntry => JSON.parse(line));
   return new Map(entries.map((entry) => [entry[0], entry]));
 }

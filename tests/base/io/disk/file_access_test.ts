@@ -17,6 +17,25 @@ Deno.test("a file that is not UTF-8 is refused", async () => {
   });
 });
 
+Deno.test("a file, a pipe or a device is read only up to the limit", async () => {
+  await inFolder(async (folder) => {
+    const [file, pipe] = [`${folder}/file`, `${folder}/pipe`];
+    const text = "0123456789".repeat(30_000);
+    Deno.writeTextFileSync(file, text);
+    await new Deno.Command("mkfifo", { args: [pipe] }).output();
+    const [piped] = await Promise.all([
+      readFile(pipe, text.length),
+      Deno.writeTextFile(pipe, text),
+    ]);
+    assertEquals([piped, await readFile(file, text.length)], [text, text]);
+    await assertRejects(() => readFile(file, text.length - 1), ClusterError, "299999 bytes");
+    Deno.truncateSync(file, 2 ** 36);
+    for (const path of [file, "/dev/zero"]) {
+      await assertRejects(() => readFile(path), ClusterError, `${path}: it is larger than 4 MiB`);
+    }
+  });
+});
+
 Deno.test("what cannot be a file, or a folder, is refused with what it is", async () => {
   await inFolder(async (folder) => {
     const file = `${folder}/file`;
