@@ -2,6 +2,7 @@ import {
   type Address,
   CALL_TIMEOUT_MS,
   ClusterError,
+  type ConnectionEnds,
   formatAddress,
   isLoopback,
   type JsonObject,
@@ -16,6 +17,7 @@ import type { AccessPolicy, HostNode, Part } from "../base/part/mod.ts";
 import type { MemberCalls } from "../base/rpc/mod.ts";
 import type { MembersView } from "../base/wire/mod.ts";
 import { Activity } from "./activity.ts";
+import { errorAnswer } from "./answers.ts";
 import { ClientPool } from "./client_pool.ts";
 import { EventLog } from "./event_log.ts";
 import { Gateway } from "./gateway.ts";
@@ -47,7 +49,7 @@ export interface HttpWorld {
   /** Starts an HTTP server. Throws `ADDRESS_TAKEN` or `NOT_PERMITTED`, naming `portFlag`. */
   listen(
     address: Address,
-    handle: (request: Request) => Response | Promise<Response>,
+    handle: (request: Request, ends: () => ConnectionEnds) => Response | Promise<Response>,
     portFlag?: string,
   ): HttpListener;
   /** Connects to this node with the token. */
@@ -119,11 +121,7 @@ export class HttpPart implements Part {
           "reaches the port could read and write; use --insecure to allow that",
       );
     }
-    const listener = this.#world.listen(
-      address,
-      // No request can arrive before this tick ends, and by then the gateway exists.
-      (request) => (this.#gateway as Gateway).handle(request),
-    );
+    const listener = this.#world.listen(address, (request, ends) => this.#handle(request, ends));
     this.#listener = listener;
     const lag = new LoopLag(clock);
     this.#lag = lag;
@@ -145,6 +143,16 @@ export class HttpPart implements Part {
     const url = this.url as string;
     this.#node.ports.network.statusPage = url;
     this.#node.events.emit({ event: "page", url });
+  }
+
+  /** Checks each request's user, since the server does not say which share a connection. */
+  #handle(request: Request, ends: () => ConnectionEnds): Response | Promise<Response> {
+    // No request can arrive before the tick of `start` ends, and by then the gateway exists.
+    const gateway = this.#gateway as Gateway;
+    const { userCheck } = this.#node.ports;
+    if (!userCheck?.isOn) return gateway.handle(request);
+    return new Promise<ClusterError | undefined>((told) => userCheck.check(ends(), told))
+      .then((refusal) => refusal === undefined ? gateway.handle(request) : errorAnswer(refusal));
   }
 
   joined(): void {

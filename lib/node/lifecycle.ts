@@ -26,6 +26,7 @@ import {
   type NodeIdentity,
   onceFree,
   OwnAddress,
+  OwnUser,
 } from "../base/transport/mod.ts";
 import { type CompleteOptions, completeOptions, type NodeOptions } from "./options.ts";
 import type { Stopped } from "./node.ts";
@@ -73,6 +74,8 @@ export class Lifecycle implements HostNode {
   readonly kept: KeptIdentity | undefined;
   /** The node's own identity and addresses. */
   readonly local: LocalIdentity;
+  /** Keeps other users out; absent in a secured cluster. */
+  readonly ownUser: OwnUser | undefined;
   /** The start time, on the monotonic clock. */
   readonly startedAt: Millis;
   /** Resolves when the node has left and its connections are closed. */
@@ -92,7 +95,12 @@ export class Lifecycle implements HostNode {
     this.kept = readIdentity(store);
     this.options = completeOptions(plan, this.kept && parseAddress(this.kept.address).host);
     this.given = given;
-    this.ports = ports;
+    const { certified, insecure } = this.options;
+    const mayAdopt = () => this.phase === "joining" && !store.isDurable && !insecure;
+    this.ownUser = certified === undefined && ports.findPeerUser !== undefined
+      ? new OwnUser(ports.findPeerUser, mayAdopt)
+      : undefined;
+    this.ports = this.ownUser === undefined ? ports : { ...ports, userCheck: this.ownUser };
     this.store = store;
     this.id = this.options.certified?.id ?? this.kept?.id ?? ports.ids.next();
     const place = new OwnAddress(ports.network, this.options);

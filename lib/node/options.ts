@@ -54,7 +54,7 @@ export interface NodeOptions {
   voter?: boolean;
   /** The timing profile. Default `lan`. */
   profile?: ProfileName;
-  /** Allows an open cluster beyond loopback. Default false. */
+  /** Allows an open cluster beyond loopback, or with other users of this machine. Default false. */
   insecure?: boolean;
   /**
    * Milliseconds that leaving may take in all. By default, calls and jobs in flight get 10,000, and

@@ -164,6 +164,8 @@ export interface Supplies {
   readonly readPlans?: ReadPlans | undefined;
   /** If set, only observers may join, and other nodes are refused with this reason. */
   readonly voterRefusal?: string;
+  /** Whether a request can make the node run any command. See `OwnUser`. */
+  readonly runsCommands?: boolean;
   /** Replaces the embedded queue engine. */
   readonly queueEngine?: ExternalEngine;
   /** Identifies the database of `queueEngine` to other members. */
@@ -215,6 +217,7 @@ export function compose(
     parts.connections,
     parts.peers,
     parts.listening,
+    ...supplies.runsCommands ? ownUserOnly(node) : [],
     parts.membership,
     // Before consensus, so that it records the leader from before this node takes part.
     parts.leader,
@@ -249,6 +252,13 @@ export function compose(
     registry.register(part);
   }
   return { ...parts, all, more: [parts.history, ...added] };
+}
+
+/** Turns the check of users on before the node listens, and returns the part that tests it. */
+function ownUserOnly({ ownUser, options, ports, local }: Lifecycle): Part[] {
+  if (ownUser === undefined || options.insecure) return [];
+  ownUser.turnOn();
+  return [{ name: "own-user", start: () => ownUser.test(ports.network, local.ownAddress.local) }];
 }
 
 /** Throws a `TypeError` if two parts supply the same, because their order would decide. */
@@ -296,6 +306,7 @@ function composeParts(
     isRemoved: (id) => reception.isRemoved(id),
     checkOpen: (hello) => reception.checkOpen(hello),
     authenticate: access.authenticate,
+    userCheck: node.ownUser,
   });
   const listening = new Listening(local, acceptor, outOfFiles);
   const rpc: Rpc = new Rpc(node, peers, access, {
@@ -400,6 +411,9 @@ function composeParts(
     bootstrap.setRouted([...all.keys()]);
   });
   routes.onLoading.subscribe((loaded) => services.awaitRoutes(loaded, kept?.routed));
+  node.ownUser?.onAdopted.subscribe(() => {
+    for (const connection of [...connections.open]) connection.close("it now checks users");
+  });
   acceptor.onDialled.subscribe((address) => bootstrap.addressCheck.dialled(address));
   acceptor.onRejected.subscribe((...rejected) => reception.rejected(...rejected));
   peers.onLinkMade.subscribe((member) => consensus.link(member, "link-made"));

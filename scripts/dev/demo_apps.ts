@@ -187,7 +187,12 @@ export class DemoApps implements AsyncDisposable {
   async #startNode(name: string, ...flags: string[]): Promise<void> {
     const data = `${this.#directory}/${name}`;
     // The nodes share a host, so each needs its own address for the database's private port.
-    const deploys = ["--deploys", "--tcp-host", `127.0.0.${this.#nodes.length + 1}`];
+    const deploys = [
+      "--deploys",
+      "--isolate=false",
+      "--tcp-host",
+      `127.0.0.${this.#nodes.length + 1}`,
+    ];
     const node = muster(["--name", name, "--myport", "0", "--data", data, ...deploys, ...flags])
       .spawn();
     this.#nodes.push(node);

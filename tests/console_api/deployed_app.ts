@@ -28,7 +28,7 @@ export function withReleases(test: (access: Access) => Promise<void>): Promise<v
   return inFolder(async (folder) => {
     const found = ["--secure", "--makeMasterOnError", "--clusterip", "127.0.0.1:1"];
     const own = ["--myport", "0", "--profile", "local", "--data", `${folder}/ada`, "--http", "0"];
-    const node = startProgram([...found, ...own, "--name", "ada", "--deploys"]);
+    const node = startProgram([...found, ...own, "--name", "ada", "--deploys", "--isolate=false"]);
     try {
       const url = (await node.line(/status page: /)).split(" ").at(-1) as string;
       await node.line(/admin\.token grants full access/);

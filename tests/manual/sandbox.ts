@@ -82,7 +82,8 @@ export class Sandbox implements AsyncDisposable {
     const programs = {
       // The tests' bundle lacks the templates of `init`, which packaging adds.
       muster: `[ "$1" = init ] && ${deno} run -A ${SOURCE_MAIN} "$@"
-        case " $* " in *" --isolate "*) set -- "$@" --isolate-path ${installed.join()};; esac
+        case " $* " in *" --deploys "*10.7.0.*|*10.7.0.*" --deploys "*)
+          set -- "$@" --isolate-path ${installed.join()};; esac
         DENO_DIR=${cache} ${deno} run -A ${MAIN} "$@"`,
       deno: `case " $* " in *" main.ts "*) cd ${ROOT};; esac; ${deno} "$@"`,
       // There is no registry in the sandbox; `.ci/run` uses the real `npx -y deno@VERSION`.

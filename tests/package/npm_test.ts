@@ -190,7 +190,7 @@ Deno.test("the installed npm package", async (test) => {
     // This one is still waiting for its cluster when the files go.
     const later = await deadAddress();
     await using waiting = startProgram(cwd, [
-      ...[...installedCommand(main), "serve", "--deploys", "--data", "waiting"],
+      ...[...installedCommand(main), "serve", "--deploys", "--isolate=false", "--data", "waiting"],
       ...["--token", second, "--clusterip", later],
     ]);
     await waiting.printed(/still waiting/);

@@ -90,6 +90,7 @@ function start(host: string, ...flags: string[]): void {
     "--data",
     `${folder}/${host}`,
     "--deploys",
+    "--isolate=false",
     "--tag",
     `host=${host}`,
   ];

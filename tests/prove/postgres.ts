@@ -48,7 +48,7 @@ for (const name of names) assert(name === CONTROL || name in SCENARIOS, `No scen
 
 await using lab = new DatabaseLab(await NetworkLab.enter(), names.includes("fill-disk"));
 if (names.includes(PACKAGES)) await usePrivatePackages();
-if (flags["unisolated"]) lab.isolation = "";
+if (flags["unisolated"]) lab.isolation = "--isolate=false";
 if (names[0] === "upgrade") lab.useOldRelease(await mainOf("cdff3962"));
 else if (flags["released"]) lab.program = `deno run -A --quiet ${await mainOf(LAST_RELEASE)}`;
 try {

@@ -1,5 +1,6 @@
 import type { JsonObject } from "../../lib/base/core/mod.ts";
 import { installedCommand } from "../../scripts/package/installed.ts";
+import { unisolated } from "./isolation_flag.ts";
 import { killProcess } from "./kill_process.ts";
 import { INSTALLED_MAIN, MAIN } from "./main_module.ts";
 import { keepRealTime } from "./stall_free_time.ts";
@@ -278,7 +279,9 @@ function command(
   const muster = main.endsWith(".js")
     ? installedCommand(main === MAIN ? INSTALLED_MAIN : main)
     : [Deno.execPath(), "run", "--quiet", ...permissions, main];
-  const [program = "", ...args] = [...prefix, ...muster, ...flags];
+  const isThisVersion = main === MAIN || main.endsWith(".js");
+  const given = isThisVersion ? unisolated(flags) : flags;
+  const [program = "", ...args] = [...prefix, ...muster, ...given];
   return new Deno.Command(program, {
     args,
     stdin: "null",

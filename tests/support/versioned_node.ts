@@ -4,6 +4,7 @@ import { type ClusterClient, connect, type ConnectOptions } from "../../lib/mod.
 import { Child, MAIN } from "./child.ts";
 import * as currentHarness from "./cli_harness.ts";
 import { harnessOf } from "./release.ts";
+import { unisolated } from "./isolation_flag.ts";
 
 /** The flags that found a cluster without security. */
 export const FOUND_PLAIN = ["--makeMasterOnError", "--clusterip", "127.0.0.1:1"];
@@ -73,7 +74,8 @@ export async function startWithoutDeploys(
   ...flags: string[]
 ): Promise<VersionedNode> {
   const place = ["--myport", "0", "--data", data];
-  const node = new Child([Deno.execPath(), "run", "-q", "-A", main, ...place, ...flags]);
+  const given = main === MAIN ? unisolated(flags) : flags;
+  const node = new Child([Deno.execPath(), "run", "-q", "-A", main, ...place, ...given]);
   const [, address = ""] = await node.printed(/^ready \S+ (\S+)/m);
   if (flags.includes("--secure")) await node.printed(/admin\.token/);
   const tokenFile = `${data}/admin.token`;

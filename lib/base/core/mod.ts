@@ -58,6 +58,7 @@ export * from "./members/metadata.ts";
 export * from "./ports/blobs.ts";
 export type * from "./ports/file_system.ts";
 export type * from "./ports/link_security.ts";
+export type * from "./ports/peer_users.ts";
 export * from "./ports/ports.ts";
 export * from "./ports/processes.ts";
 export type * from "./ports/sql.ts";

@@ -3,11 +3,12 @@
  *
  * Only the composition root (`lib/mod.ts` and the command line) imports this directory, so a node
  * can run in the simulator with other ports. The subdirectories load lazily: `databases/`, `disk/`,
- * `etcd/`, `http/`, `nodejs/`, `processes/`, `tls/` and `usage/`.
+ * `etcd/`, `http/`, `nodejs/`, `peer_users/`, `processes/`, `tls/` and `usage/`.
  *
  * @module
  */
-import type { Clock, Ports, ProcessUsage } from "../core/mod.ts";
+import { type Clock, messageOf, type Ports, type ProcessUsage } from "../core/mod.ts";
+import type { PeerUsers } from "./peer_users/mod.ts";
 import type { TreeMeter } from "./usage/mod.ts";
 import { SystemClock, SystemIds, SystemRandom } from "./clock_and_entropy.ts";
 import { TcpNetwork } from "./tcp_network.ts";
@@ -35,8 +36,14 @@ export function clientPorts(clock: Clock = new SystemClock()): Ports {
 /** This machine's own ports. */
 export function systemPorts(clock?: Clock): Ports {
   let meter: TreeMeter | undefined;
+  let users: Promise<PeerUsers> | undefined;
   return {
     ...clientPorts(clock),
+    findPeerUser: (ends, told) =>
+      void (users ??= import("./peer_users/mod.ts").then(({ systemUsers }) => systemUsers())).then(
+        (loaded) => loaded.find(ends, told),
+        (error) => told({ failure: messageOf(error) }),
+      ),
     loadProcesses: (loaded) =>
       void import("./processes/mod.ts").then((processes) =>
         loaded(new processes.SystemProcesses())

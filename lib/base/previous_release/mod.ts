@@ -8,4 +8,5 @@
 export { BACKUP_JOBS_REVISION, hasUnverifiedTags } from "./backup_jobs.ts";
 export { ANNOUNCED_CAPABILITIES, ANNOUNCED_TAG, unstatedVersion } from "./capabilities.ts";
 export { ACCEPTS_NEEDS_RESTART, KNOWS_CHOICES, withVersionMarks } from "./deploys.ts";
+export { ISOLATES_BY_DEFAULT, knowsOwnUser } from "./safe_defaults.ts";
 export { ASK_AGAIN_IF_ISOLATED } from "./secret_values.ts";

@@ -9,6 +9,7 @@ import {
   type Rights,
   Signal,
   type Timer,
+  type UserCheck,
 } from "../core/mod.ts";
 import { errorMessage } from "../wire/mod.ts";
 import { type Hello, judgeHello, parseHello, welcomeMessage } from "./handshake.ts";
@@ -32,6 +33,8 @@ export interface Gatekeeper {
   checkOpen(hello: Hello): void;
   /** Resolves the token that a client shows on a TLS link to its rights, or rejects. */
   authenticate(token: string, link: Link): Promise<Rights>;
+  /** Checks the user at the other end, in an unsecured cluster. */
+  readonly userCheck?: UserCheck | undefined;
 }
 
 /**
@@ -85,15 +88,27 @@ export class Acceptor {
     const timer = this.#clock.setTimer(HANDSHAKE_MS, () => this.#isLate(link));
     this.#waiting.set(link, timer);
     if (this.#isStopped) return this.#refuse(link, new ClusterError("SHUTTING_DOWN", "It stopped"));
+    const receiveFirst = (message: Message, characters: number): void => {
+      try {
+        this.#receiveFirst(link, message, characters);
+      } catch (error) {
+        if (!(error instanceof ClusterError)) throw error;
+        this.#refuse(link, error);
+      }
+    };
     link.attach({
       closed: () => this.#forget(link),
       message: (message, characters = 0) => {
-        try {
-          this.#receiveFirst(link, message, characters);
-        } catch (error) {
-          if (!(error instanceof ClusterError)) throw error;
-          this.#refuse(link, error);
-        }
+        const { userCheck } = this.#gatekeeper;
+        if (!userCheck?.isOn) return receiveFirst(message, characters);
+        link.pause();
+        userCheck.check(link, (refusal) => {
+          link.resume();
+          if (!this.#waiting.has(link)) return;
+          if (refusal === undefined) receiveFirst(message, characters);
+          // Without TLS, the members' ids are what the proxy port asks for.
+          else this.#refuse(link, refusal, undefined, false);
+        });
       },
     });
   }
@@ -156,7 +171,8 @@ export class Acceptor {
     const node = role === "member" ? hello.node : undefined;
     if (node !== undefined) this.#local.learnAddress(link);
     const { cluster, self, life, engine, queues } = this.#local;
-    link.send(welcomeMessage(protocol, cluster, self, life, engine, queues));
+    const ownUser = this.#gatekeeper.userCheck?.isOn ? { ownUser: true } : {};
+    link.send({ ...welcomeMessage(protocol, cluster, self, life, engine, queues), ...ownUser });
     link.batch = hello.batch && link.mode === "frames";
     if (rights !== undefined) link.trust?.();
     const connection = this.#establish(link, {
@@ -197,7 +213,7 @@ export class Acceptor {
     throw new ClusterError("OVERLOADED", reason);
   }
 
-  #refuse(link: Link, error: ClusterError, hello?: Hello): void {
+  #refuse(link: Link, error: ClusterError, hello?: Hello, tellsId = true): void {
     const { code } = error;
     this.#refusals.set(code, (this.#refusals.get(code) ?? 0) + 1);
     this.#forget(link);
@@ -205,7 +221,11 @@ export class Acceptor {
     link.attach({ message: () => {}, closed: () => this.#closed(link) });
     const { id, life } = this.#local;
     // The id lets a member tell "not ready yet" from "another node is at that address".
-    const details = { ...error.details, node: id, ...(code === "SELF" ? { life } : {}) };
+    const details = {
+      ...error.details,
+      ...tellsId && { node: id },
+      ...code === "SELF" && { life },
+    };
     link.send({ ...errorMessage(error), type: "refuse", details });
     link.close(error.message);
     this.onRejected.emit(link, error, hello);

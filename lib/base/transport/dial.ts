@@ -7,7 +7,9 @@ import {
   type NodeId,
   type Ports,
   type Timer,
+  type UserCheck,
 } from "../core/mod.ts";
+import { knowsOwnUser } from "../previous_release/mod.ts";
 import { LATE_WELCOME_MS } from "./limits.ts";
 import { checkIsNamed, isOfVoter } from "./link_standing.ts";
 import { parseWelcome, type Welcome } from "./handshake.ts";
@@ -44,7 +46,7 @@ export interface DialAttempt extends Timer {
  * @param expected the member that must answer, if known.
  */
 export function dial(
-  ports: Pick<Ports, "network" | "clock">,
+  ports: Pick<Ports, "network" | "clock" | "userCheck">,
   address: ResolvedAddress,
   hello: Message,
   timeout: Millis,
@@ -57,6 +59,7 @@ export function dial(
 /** The dialling side of a handshake, from connecting to the welcome. */
 class Handshake implements DialAttempt {
   readonly #handler: OpenHandler;
+  readonly #userCheck: UserCheck | undefined;
   #timer: Timer;
   readonly #connecting: Timer;
   /** Set once connected. */
@@ -66,7 +69,7 @@ class Handshake implements DialAttempt {
   #isCancelled = false;
 
   constructor(
-    { clock, network }: Pick<Ports, "network" | "clock">,
+    { clock, network, userCheck }: Pick<Ports, "network" | "clock" | "userCheck">,
     address: ResolvedAddress,
     hello: Message,
     timeout: Millis,
@@ -74,6 +77,7 @@ class Handshake implements DialAttempt {
     expected: NodeId | undefined,
   ) {
     this.#handler = handler;
+    this.#userCheck = userCheck;
     const giveUp = (after: Millis) => {
       this.#connecting.cancel();
       this.#fail(this.timeoutFailure(after));
@@ -114,9 +118,26 @@ class Handshake implements DialAttempt {
     if (this.#isOver) return link.close();
     link.attach({
       closed: (failure) => this.#fail(withoutWelcome(failure)),
-      message: (message) => this.#receive(link, message),
+      message: (message) => this.#checkUser(link, hello, message),
     });
     link.send(hello);
+  }
+
+  /** The other end has a user only once it is accepted, so this waits for its answer. */
+  #checkUser(link: Link, hello: Message, answer: Message): void {
+    const users = this.#userCheck;
+    if (users === undefined || this.#isOver) return this.#receive(link, answer);
+    const differs = hello["role"] === "member" && answer.type === "welcome" &&
+      knowsOwnUser(answer["version"]) && (answer["ownUser"] === true) !== users.isOn;
+    if (!differs && !users.isOn) return this.#receive(link, answer);
+    const told = (refusal?: ClusterError): void => {
+      link.resume();
+      if (refusal === undefined) this.#receive(link, answer);
+      else if (!this.#isOver) this.#refused(link, refusal);
+    };
+    link.pause();
+    if (differs) users.reconcile(link, told);
+    else users.check(link, told);
   }
 
   #receive(link: Link, message: Message): void {

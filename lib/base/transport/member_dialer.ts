@@ -25,6 +25,9 @@ import {
   DIAL_BACK_OFF_SHORTEST_MS,
 } from "./limits.ts";
 
+/** The refusals that an operator must hear of. */
+const LASTING_REFUSALS: readonly string[] = ["WRONG_AUTHORITY", "ENGINE_MISMATCH", "FORBIDDEN"];
+
 /** The outcome of dialling a member. Exactly one of `opened` and `failed` is called. */
 export interface MemberDialHandler {
   /** The member welcomed us. Attach a handler at once: messages may follow in the same turn. */
@@ -51,7 +54,7 @@ export class MemberDialer {
   readonly #backOff = new DialBackOff();
   /** Members that this process lacks permission to dial, so that it warns only once. */
   readonly #unpermitted = new Set<NodeId>();
-  /** Members that reject our CA or backend, so that it warns only once. */
+  /** Members that reject our CA, backend or user, so that it warns only once. */
   readonly #unbelieving = new Set<NodeId>();
 
   constructor(ports: Ports, local: LocalIdentity, warnings: RateLimitedWarnings) {
@@ -99,7 +102,7 @@ export class MemberDialer {
         // With `failure.error`, this node refused the peer's certificate, not the reverse.
         const isToldSo = refusal?.code === "REMOVED" && failure.error === undefined;
         if (isToldSo) this.onRefused.emit(refusal);
-        if (refusal?.code === "WRONG_AUTHORITY" || refusal?.code === "ENGINE_MISMATCH") {
+        if (refusal !== undefined && LASTING_REFUSALS.includes(refusal.code)) {
           this.#noteUnbelieving(node, address, refusal);
         }
       },

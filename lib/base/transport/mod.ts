@@ -39,6 +39,7 @@
  * | dialling members, with backoff           | `member_dialer.ts`, `occupants.ts` |
  * | resolving host names                     | `resolve.ts`                       |
  * | classifying a failed dial                | `unreachable.ts`                   |
+ * | admitting only the node's own user       | `own_user.ts`                      |
  * | this node's advertised identity          | `local_identity.ts`                |
  * | warnings about links                     | `link_warnings.ts`                 |
  * | limits                                   | `limits.ts`                        |
@@ -69,5 +70,6 @@ export {
 } from "./first_link.ts";
 export * from "./local_identity.ts";
 export * from "./link_warnings.ts";
+export * from "./own_user.ts";
 export * from "./resolve.ts";
 export { checkQueueStore, type QueueStore } from "./queue_store.ts";

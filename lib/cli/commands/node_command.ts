@@ -120,7 +120,10 @@ export const NODE_FLAGS: readonly Flag[] = [
     summary: "queue engine: embedded (default), postgres://… or env:NAME",
   },
   ...SECURITY_FLAGS,
-  { name: "insecure", summary: "allow an unsecured node to listen beyond loopback" },
+  {
+    name: "insecure",
+    summary: "let an unsecured node listen beyond loopback, or with --deploys admit other users",
+  },
   { name: "version", summary: "print the version" },
 ];
 
@@ -254,7 +257,10 @@ export async function deployParts(
   if (!args.isOn("deploys")) return [];
   const retention = logRetentionOf(args);
   if (args.text("data") !== undefined) {
-    return [({ apps }) => apps.accept(retention, isolation, proxyPort, tcpHost)];
+    return [({ apps }) => ({
+      ...apps.accept(retention, isolation, proxyPort, tcpHost),
+      supplies: { runsCommands: true },
+    })];
   }
   throw new UsageError("--deploys needs --data DIR: the directory that stores the releases", {
     missing: "data",

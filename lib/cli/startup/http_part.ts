@@ -1,3 +1,4 @@
+import { isLoopback } from "../../base/core/mod.ts";
 import { connectAs } from "../../messaging/client/mod.ts";
 import type { HttpPlan } from "../../console_api/mod.ts";
 import type { CommandContext } from "../context.ts";
@@ -26,6 +27,12 @@ export async function httpOf(
     plan = readHttpPlan(text, names, sources);
   } catch (error) {
     throw aboutFlags(error);
+  }
+  if (args.isOn("deploys") && args.isOn("insecure") && !isLoopback(plan.address.host)) {
+    throw new UsageError(
+      `Refusing --deploys with --insecure and HTTP on ${plan.address.host}: anybody who reaches ` +
+        "the port could run code on this machine; use --secure or --token",
+    );
   }
   const listen = await context.listenForHttp();
   const connect = connectAs(() => context.ports(), () => context.securedPorts());

@@ -7,7 +7,7 @@ import { UsageError } from "../exit_code.ts";
 export const ISOLATION_FLAGS: readonly Flag[] = [
   {
     name: "isolate",
-    summary: "run deployed programs in sandboxes; needs --deploys and bubblewrap",
+    summary: "sandbox deployed programs (on if secured); --isolate=false turns it off",
   },
   {
     name: "isolate-path",
@@ -30,20 +30,25 @@ const PRIVATE_FILES: readonly string[] = [
 /** The same for the program of `muster serve`. They are relative to `--cwd`. */
 const PROGRAM_FILES: readonly string[] = ["env-file", "web-key"];
 
-/** Reads those flags; `undefined` without `--isolate`. Throws `UsageError`. */
+/** Reads those flags; `undefined` if the node does not isolate. Throws `UsageError`. */
 export async function isolationOf(
   args: ParsedArguments,
   context: Pick<CommandContext, "environment">,
 ): Promise<IsolationOptions | undefined> {
   const visible = args.texts("isolate-path");
-  if (!args.isOn("isolate")) {
-    // The systemd unit sets the pool's variable whether or not the node isolates.
-    if (visible.length === 0 && !hasFlag(args, "user-pool")) return undefined;
-    const flag = visible.length > 0 ? "--isolate-path" : "--user-pool";
-    throw new UsageError(`${flag} needs --isolate`, { missing: "isolate" });
-  }
-  if (!args.isOn("deploys")) {
-    const reason = "--isolate needs --deploys: only deployed programs are isolated";
+  // The systemd unit sets the pool's variable whether or not the node isolates.
+  const asking = args.isOn("isolate")
+    ? "--isolate"
+    : visible.length > 0
+    ? "--isolate-path"
+    : hasFlag(args, "user-pool")
+    ? "--user-pool"
+    : undefined;
+  const isOff = args.text("isolate") === "false";
+  if (isOff || !args.isOn("deploys")) {
+    if (asking === undefined) return undefined;
+    if (isOff) throw new UsageError(`${asking} cannot be combined with --isolate=false`);
+    const reason = `${asking} needs --deploys: only deployed programs are isolated`;
     throw new UsageError(reason, { missing: "deploys" });
   }
   const invalid = visible.find((path) => !path.startsWith("/") || /\/\.\.?(\/|$)/.test(path));
@@ -64,5 +69,6 @@ export async function isolationOf(
     visible: visible.map((path) => `/${path.split("/").filter(Boolean).join("/")}`),
     hidden: hidden.flatMap((path) => path || []),
     userPool: args.text("user-pool") || undefined,
+    isDefault: asking === undefined,
   };
 }

@@ -28,7 +28,16 @@ Deno.test(
         return out;
       };
       const node = async (at: number, data: string, ...flags: string[]) => {
-        flags.push("--host", HOSTS[at]!, "--name", `h${at}`, "--data", data, "--deploys");
+        flags.push(
+          "--host",
+          HOSTS[at]!,
+          "--name",
+          `h${at}`,
+          "--data",
+          data,
+          "--deploys",
+          "--isolate=false",
+        );
         const child = own(new Child(servers.command([...program, ...flags])));
         await child.printed(/^ready/m);
         return child;

@@ -58,6 +58,7 @@ Deno.test(
           "--name",
           `h${at}`,
           "--deploys",
+          "--isolate=false",
           ...flags,
         );
         nodes.set(`h${at}`, child);

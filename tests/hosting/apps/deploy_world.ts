@@ -5,6 +5,7 @@ import type { AppRecord } from "../../../lib/hosting/apps/records.ts";
 import type { JsonObject } from "../../../lib/base/core/mod.ts";
 import type { HostProcess, Scripts, ScriptWorld } from "../../support/simulation/mod.ts";
 import type { Run } from "../../support/cli_harness.ts";
+import { unisolated } from "../../support/isolation_flag.ts";
 import { DESK, type MachineProgram, SimulatedMachines } from "../../cli/simulated_machines.ts";
 // Loading takes real time, in which simulated minutes would pass.
 import "../../../lib/hosting/apps/agent/mod.ts";
@@ -106,7 +107,7 @@ export class DeployWorld implements Disposable {
   /** Starts a machine's node, and waits until it is a member. */
   async boot(machine: number, first: readonly string[] = []): Promise<MachineProgram> {
     const flags = ["--data", `/data${machine}`, ...first, ...this.#flags.get(machine) ?? []];
-    const node = await this.machines.node(machine, flags);
+    const node = await this.machines.node(machine, unisolated(flags));
     this.nodes.set(machine, node);
     return node;
   }

@@ -6,6 +6,7 @@ import type { IdSource, NodeId } from "../ids.ts";
 import type { Json } from "../json/json.ts";
 import type { Standing } from "./link_security.ts";
 import type { Millis } from "../machine.ts";
+import type { FindPeerUser, UserCheck } from "./peer_users.ts";
 import type { MachineUsage, Processes, ProcessUsage } from "./processes.ts";
 import type { Random } from "../random.ts";
 
@@ -353,6 +354,10 @@ export interface Ports {
   loadProcesses?(loaded: (processes: Processes) => void): void;
   /** Loads file access and calls back once. Without it the node cannot store releases. */
   loadFileSystem?(loaded: (files: FileSystem) => void): void;
+  /** Absent where the world has no users, as in a simulation. */
+  findPeerUser?: FindPeerUser;
+  /** Set in the ports of an unsecured node that has `findPeerUser`. */
+  userCheck?: UserCheck;
   /** Calls back once with this process's resource usage, or with nothing if it is unavailable. */
   askOwnUsage?(told: (usage?: ProcessUsage) => void): void;
   /** Measures the host and the process groups of `leaders`, and calls back once. */

@@ -245,6 +245,8 @@ export interface IsolationOptions {
   readonly hidden: readonly string[];
   /** The file at which root has pinned a user namespace that maps 65,536 ids for this node. */
   readonly userPool?: string | undefined;
+  /** Whether no flag asked for isolation, which only a secured node then has. */
+  readonly isDefault?: boolean;
 }
 
 /** How a program ended: an exit code, or the signal that ended it. */

@@ -1,4 +1,4 @@
-import type { Address } from "../../core/mod.ts";
+import type { Address, ConnectionEnds } from "../../core/mod.ts";
 import { checkMayListen, listenError } from "../net_access.ts";
 
 /** A running HTTP server. */
@@ -17,7 +17,7 @@ const LISTEN_AGAIN_MS = 100;
 /** Starts an HTTP server. Throws `ADDRESS_TAKEN` or `NOT_PERMITTED`. */
 export function listenForHttp(
   address: Address,
-  handle: (request: Request) => Response | Promise<Response>,
+  handle: (request: Request, ends: () => ConnectionEnds) => Response | Promise<Response>,
   portFlag: string = "http",
 ): SystemHttpListener {
   checkMayListen(address);
@@ -26,11 +26,11 @@ export function listenForHttp(
   const ended = () => {
     if (--underWay === 0) allSent();
   };
-  const follow = (request: Request, { completed }: Deno.ServeHandlerInfo) => {
+  const follow = (request: Request, info: Deno.ServeHandlerInfo<Deno.NetAddr>) => {
     underWay++;
     // A client that has gone is not a failure.
-    completed.then(ended, ended);
-    return handle(request);
+    info.completed.then(ended, ended);
+    return handle(request, () => ({ local: serving.local, remote: addressOf(info.remoteAddr) }));
   };
   let serving: Serving;
   try {
@@ -38,7 +38,7 @@ export function listenForHttp(
   } catch (error) {
     throw listenError(error, address, portFlag);
   }
-  const bound = { host: address.host, port: serving.port };
+  const bound = { host: address.host, port: serving.local.port };
   let isClosed = false;
   let timer: ReturnType<typeof setTimeout> | undefined;
   /** When out of file descriptors, the runtime stops the whole server, so restart it. */
@@ -77,7 +77,8 @@ export function listenForHttp(
 
 /** One run of the runtime's HTTP server, until its first failure. */
 interface Serving {
-  readonly port: number;
+  /** The IP address and port that it has bound. */
+  readonly local: Address;
   /** Rejects when it has failed. */
   readonly finished: Promise<void>;
   /** Ends it, and closes its connections. */
@@ -88,5 +89,9 @@ function serve({ host, port }: Address, handler: Deno.ServeHandler<Deno.NetAddr>
   const end = new AbortController();
   const options = { hostname: host, port, signal: end.signal, onListen: () => {} };
   const { addr, finished } = Deno.serve(options, handler);
-  return { port: addr.port, finished, end: () => end.abort() };
+  return { local: addressOf(addr), finished, end: () => end.abort() };
+}
+
+function addressOf({ hostname, port }: Deno.NetAddr): Address {
+  return { host: hostname, port };
 }

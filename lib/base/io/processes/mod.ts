@@ -44,7 +44,7 @@ export { GroupRecord, type RunningGroup } from "./group_record.ts";
 export { startChildProgram } from "./child_program.ts";
 export { checkMayRun } from "./may_run.ts";
 export { SystemProcesses } from "./system_processes.ts";
-export { hideFromPrograms } from "./environment.ts";
+export { hideFromPrograms, withoutSecrets } from "./environment.ts";
 export { mayRun } from "./process_group.ts";
 export { outputOf, type ProcessRow, processTable, TICK_MS } from "./process_table.ts";
 export { bytesIn, type KernelFiles, numbersIn, parseKernelFiles } from "./proc_files.ts";

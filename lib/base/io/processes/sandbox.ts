@@ -142,7 +142,8 @@ export class Sandbox {
 }
 
 function refusal(why: string): ClusterError {
-  const message = `Cannot isolate programs (--isolate): ${why}. See docs/isolation.md`;
+  const message = `Cannot isolate programs: ${why}. See docs/isolation.md, or start with ` +
+    "--isolate=false, which lets applications read the cluster's keys and each other's data";
   return new ClusterError("NOT_PERMITTED", message);
 }
 

@@ -131,7 +131,6 @@ export async function deployRelease(
     await checkPorts(session, local, plan);
     return isDryRun ? undefined : await local.saveCache(packed.cache);
   }
-  warnOfVoters(session, plan);
   if (isDryRun) {
     return await describe(session, plan, packed, outputsOf(local.application));
   }
@@ -228,17 +227,6 @@ async function builtSiteNotes(
   const live = releases.find(({ number }) => number === plan.release);
   const entries = live && await liveEntries(session, { ...plan, live });
   return entries === undefined ? [] : indexNotes(application, entries);
-}
-
-/** On a member that may vote, a program without a sandbox can read the cluster's keys. */
-function warnOfVoters(session: AppSession, { app, members }: DeployPlan): void {
-  const names = members.filter(({ isTrusted, isolates }) => isTrusted && isolates === false)
-    .map(({ name }) => name);
-  if (names.length === 0) return;
-  session.facts["notIsolating"] = names;
-  session.say(
-    `Warning: without --isolate, ${app} can read the cluster's data on ${names.join(", ")}`,
-  );
 }
 
 /** Names what the default rules left out, since a program may miss it. */

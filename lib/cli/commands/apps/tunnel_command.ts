@@ -4,7 +4,15 @@ import {
   type TunnelChunk,
   type TunnelResult,
 } from "../../../hosting/apps/protocol/mod.ts";
-import { ClusterError, isInteger, messageOf, onAbort, sleep } from "../../../base/core/mod.ts";
+import {
+  ClusterError,
+  type FindPeerUser,
+  isInteger,
+  messageOf,
+  onAbort,
+  type PeerUser,
+  sleep,
+} from "../../../base/core/mod.ts";
 import { openStream, type Stream } from "../../../base/streams/mod.ts";
 import { withClient } from "../../access/with_client.ts";
 import { CLUSTER_FLAG, JSON_FLAG } from "../../arguments/flag_values.ts";
@@ -28,12 +36,13 @@ export const tunnelCommand: Command = {
   flags: [
     { name: "to", value: "PORT", summary: "which of an image's ports to reach (listen)" },
     { name: "node", value: "NODE", summary: "go through this member; admin needs no quorum" },
+    { name: "insecure", ignoresVariable: true, summary: "admit every user of this machine" },
     CLUSTER_FLAG,
     { ...JSON_FLAG, summary: "print the address, and errors, as JSON" },
   ],
   details: `Listens on ${HOST} until it is interrupted, and passes each connection to a program ` +
     'with "tcp" or "ports". PORT is the local port: by default the program\'s own, and with 0 ' +
-    "a free one. Any user of this machine can connect.\n" +
+    "a free one. Only you and root can connect.\n" +
     "The data travels over this command's connection to the cluster. Each connection is logged. " +
     "A secured cluster needs the right deploy:APP, as for muster exec.",
   examples: [
@@ -91,9 +100,14 @@ export const tunnelCommand: Command = {
           ? jsonLine({ program: name, host: HOST, port })
           : `${sanitize(name)} is at ${HOST}:${port}; press Ctrl-C to stop`,
       );
+      const { findPeerUser } = context.ports();
+      const admit = async (connection: Deno.TcpConn): Promise<void> => {
+        if (!args.isOn("insecure")) await checkUser(connection, findPeerUser);
+        await pass(connection, open("connect"));
+      };
       while (!over.signal.aborted) {
         await listener.accept().then(
-          (connection) => void pass(connection, open("connect")).catch(report),
+          (connection) => void admit(connection).catch(report),
           () => sleep(context.ports().clock, ACCEPT_RETRY_MS, over.signal),
         );
       }
@@ -112,6 +126,23 @@ function listen(port: number): Deno.TcpListener {
     const reason = `Cannot listen on ${HOST}:${port}: ${why}; name another, or 0 for a free one`;
     throw new ClusterError("ADDRESS_TAKEN", reason, { cause });
   }
+}
+
+/** Closes the connection and throws, unless it is from this user or root. */
+async function checkUser(connection: Deno.TcpConn, find: FindPeerUser | undefined): Promise<void> {
+  const { localAddr, remoteAddr } = connection;
+  const local = { host: localAddr.hostname, port: localAddr.port };
+  const remote = { host: remoteAddr.hostname, port: remoteAddr.port };
+  const user = find && await new Promise<PeerUser>((told) => find({ local, remote }, told));
+  if (user === undefined || user === "own") return;
+  connection.close();
+  // A client that only tested the port has left, which is no news.
+  if (user === "gone") throw new Deno.errors.NotConnected();
+  const who = user === "other" ? "another user" : `an unknown user (${user.failure})`;
+  throw new ClusterError(
+    "FORBIDDEN",
+    `Refused ${who}: --insecure admits all users of this machine`,
+  );
 }
 
 async function pass(accepted: Deno.TcpConn, opened: TunnelStream): Promise<void> {

@@ -18,6 +18,7 @@ export const devCommand: Command = {
     { name: "skip-install", summary: 'do not run the "install" hook' },
     { name: "migrate", summary: 'run the "migrate" hook once, before the programs start' },
     { name: "resources", value: "FILE", summary: "JSON file of the databases for transactions" },
+    { name: "insecure", summary: "admit every user of this machine, who can then run commands" },
   ],
   ignoresVariables: true,
   details: "DIR (default: the current directory) has a services.json, as for muster deploy. Its " +
@@ -25,7 +26,7 @@ export const devCommand: Command = {
     '"install" runs at the start and when a dependency file changes, and "build" after every ' +
     "change. A program that fails to start waits for the next change. Volumes are directories in " +
     'DIR, and a program with "cron" runs only with muster schedule run.\n' +
-    "The node keeps its state in memory, listens only on loopback, joins no cluster, and ignores " +
+    "The node keeps its state in memory, admits only you and root, joins no cluster, and ignores " +
     "MUSTER_ variables. Ctrl-C stops everything that it started.",
   examples: [
     ["muster dev", "the application in this directory"],

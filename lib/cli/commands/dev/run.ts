@@ -17,6 +17,7 @@ export async function runDev(args: ParsedArguments, given: CommandContext): Prom
   const options = {
     ...isolatedNode(portOf(args, "myport") ?? DEV_PORT),
     name: "dev",
+    insecure: args.isOn("insecure"),
     drainTimeoutMs: DEV_DRAIN_MS,
   };
   const http = String(portOf(args, "http") ?? DEV_HTTP_PORT);

@@ -115,7 +115,7 @@ export class DevSession {
       await this.#work;
       await this.#schedules.stop();
     };
-    return { name: "dev", drain: end, stop };
+    return { name: "dev", supplies: { runsCommands: true }, drain: end, stop };
   };
 
   /** Prepares `muster exec` and cron runs. That works also while a hook or program is failing. */

@@ -1,3 +1,4 @@
+import { ISOLATES_BY_DEFAULT } from "../../../base/previous_release/mod.ts";
 import { ClusterError, formatAge } from "../../../base/core/mod.ts";
 import { compare } from "../../../base/std/semver/compare.ts";
 import { parse } from "../../../base/std/semver/parse.ts";
@@ -76,6 +77,19 @@ export function unitProblems(host: Host): string[] {
     !/^\/usr\/local\/bin\/muster( |$)|^(\/\S*\/)?muster[\w.-]*( .*[^\\])?$/.test(host.command) &&
       "the ExecStart of muster.service must start with /usr/local/bin/muster: see " +
         "docs/deployment.md",
+  );
+}
+
+/** Why a node would not start if an upgrade from `running` made isolation its default. */
+export function isolationProblems(host: Host, running: string): string[] {
+  const words = `${host.command} ${host.settings["FLAGS"] ?? ""} `;
+  const deploys = host.settings["DEPLOYS"] === "true" || / --deploys(=true)? /.test(words);
+  const hasChosen = "ISOLATE" in host.settings || / --isolate[= ]/.test(words);
+  return about(
+    host,
+    deploys && !hasChosen && compareVersions(running, ISOLATES_BY_DEFAULT) < 0 &&
+      "its applications are not isolated: first set MUSTER_ISOLATE=true in /etc/muster/muster.env " +
+        "(see docs/reference/deployment.md#isolate-an-existing-node), or MUSTER_ISOLATE=false",
   );
 }
 

@@ -4,6 +4,7 @@ import {
   about,
   compareVersions,
   failure,
+  isolationProblems,
   platformProblems,
   refuse,
   unitProblems,
@@ -144,11 +145,14 @@ async function checkVersions(cluster: Cluster, software: readonly Software[]): P
   refuse(software.flatMap(({ host, muster: { version } }) => {
     const { name } = memberOf(cluster, host);
     const running = versions.get(name) ?? (host.build || version);
-    return versionProblems(version, new Map(versions).set(name, running)).concat(about(
-      host,
-      !isChosen && compareVersions(version, running) < 0 &&
-        `it runs ${running}, which is newer than this muster: to roll back, pass --package`,
-    ));
+    return versionProblems(version, new Map(versions).set(name, running)).concat(
+      about(
+        host,
+        !isChosen && compareVersions(version, running) < 0 &&
+          `it runs ${running}, which is newer than this muster: to roll back, pass --package`,
+      ),
+      isolationProblems(host, running),
+    );
   }));
 }
 

@@ -42,7 +42,7 @@ import { PullService, UnpackedLayers } from "../images/mod.ts";
 
 /** A member that accepts deploys, as its node sees it. */
 export interface Accepting {
-  /** Whether it has `--isolate`. */
+  /** Whether it isolates its programs. */
   readonly isolates: boolean;
   /** Whether it has `--user-pool`. */
   readonly hasUserPool: boolean;
@@ -95,11 +95,13 @@ export async function acceptDeploys(
   below: AppDependencies,
   secrets: AppSecrets | undefined,
   retention: Partial<LogRetention>,
-  isolation?: IsolationOptions,
+  isolationFlags?: IsolationOptions,
   proxyPort: ProxyPortOptions = {},
   tcpHost: string = DEFAULT_TCP_HOST,
 ): Promise<Accepting> {
   const { membership, consensus, workers, rpc } = below;
+  // In an open cluster, a program could leave its sandbox by asking the node.
+  const isolation = isolationFlags?.isDefault && !membership.isSecured ? undefined : isolationFlags;
   const { bound } = node.local.ownAddress;
   if (!membership.isSecured && !isLoopback(parseAddress(bound).host)) {
     const reason = `Refusing --deploys on ${bound}: ${OPEN_CLUSTER}; use --secure or --token`;
@@ -109,11 +111,6 @@ export async function acceptDeploys(
   if (!membership.isSecured && proxyHost !== undefined && !isLoopback(proxyHost)) {
     const reason = `Refusing --proxy-listen on ${proxyHost}: in an open cluster, anybody could ` +
       "reach the private ports; use --secure or --token";
-    throw new ClusterError("NOT_PERMITTED", reason);
-  }
-  // With --insecure the HTTP API may listen beyond loopback, and it can call any service.
-  if (!membership.isSecured && node.options.insecure) {
-    const reason = `Refusing --deploys with --insecure: ${OPEN_CLUSTER}; use --secure or --token`;
     throw new ClusterError("NOT_PERMITTED", reason);
   }
   const processes = await workers.processes();
@@ -208,7 +205,7 @@ export async function acceptDeploys(
     command: (...wanted) => agent.command(...wanted),
     log: (line) => logs.add(line),
   });
-  const saved = await agent.load();
+  const saved = await agent.load(isolation?.isDefault);
   const applicationOf = (app: string) =>
     agent.applications().find(({ application }) => application.name === app)?.application;
   const commands = new Commands(node, processes, {

@@ -78,8 +78,12 @@ export class Agent {
     this.#sync = sync;
   }
 
-  /** Reads the saved state. */
-  async load(): Promise<Record<string, LocalState>> {
+  /**
+   * Reads the saved state.
+   *
+   * @param isolatesUnasked if set, it refuses applications that have run without a sandbox.
+   */
+  async load(isolatesUnasked = false): Promise<Record<string, LocalState>> {
     const saved = await this.#dependencies.store.load() ?? { format: FORMAT, apps: {} };
     const { apps, peers, redirects, ...rest }: Record<string, unknown> = isJsonObject(saved)
       ? saved
@@ -93,6 +97,16 @@ export class Agent {
     this.#redirects = redirects as RouteRedirect[] | undefined;
     const states = apps as Record<string, LocalState>;
     if (format === this.#formatOf(states)) return states;
+    if (isolatesUnasked && format === FORMAT) {
+      throw new ClusterError(
+        "NOT_PERMITTED",
+        `This node has run ${
+          Object.keys(states).join(", ")
+        } without isolation. Start it once with ` +
+          "--isolate to move them into sandboxes (see docs/isolation.md), or always with " +
+          "--isolate=false, which lets them read the cluster's keys and each other's data",
+      );
+    }
     // Without its sandbox, a release is installed again from the verified files.
     if (format === ISOLATED_FORMAT && !this.#dependencies.isolates) {
       for (const state of Object.values(states)) state.installed = [];

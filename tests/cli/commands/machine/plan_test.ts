@@ -3,7 +3,11 @@ import fc from "fast-check";
 import { BlockList } from "node:net";
 import type { VolumeView } from "../../../../lib/hosting/apps/protocol/mod.ts";
 import { bestAddresses } from "../../../../lib/cli/commands/machine/addresses.ts";
-import { unitProblems, versionProblems } from "../../../../lib/cli/commands/machine/checks.ts";
+import {
+  isolationProblems,
+  unitProblems,
+  versionProblems,
+} from "../../../../lib/cli/commands/machine/checks.ts";
 import {
   hasBuild,
   type Host,
@@ -187,4 +191,15 @@ Deno.test("an argument that could be code or an option is refused", NO_SSH, asyn
   }
   const { packages, machines } = host(1, { package: ["a", "sudo-"], machines: '{"a:1":"-oX"}' });
   assertEquals([packages, machines], [["a"], {}]);
+});
+
+Deno.test("an upgrade that would isolate a host's applications asks for the choice first", () => {
+  const problems = (running: string, ...setting: string[]) =>
+    isolationProblems(host(1, { setting, command: "/usr/local/bin/muster" }), running).join();
+  assertMatch(problems("0.8.0", "MUSTER_DEPLOYS=true"), /MUSTER_ISOLATE=true.*ISOLATE=false/);
+  assertMatch(problems("0.8.0", "MUSTER_FLAGS=--deploys"), /not isolated/);
+  assertEquals(problems("0.8.0", "MUSTER_DEPLOYS=true", "MUSTER_ISOLATE=false"), "");
+  assertEquals(problems("0.8.0", "MUSTER_FLAGS=--deploys --isolate"), "");
+  assertEquals(problems("0.8.0"), "");
+  assertEquals(problems("0.9.0", "MUSTER_DEPLOYS=true"), "");
 });

@@ -144,8 +144,8 @@ Deno.test(
 Deno.test("flags of isolation that would have no effect are refused", async () => {
   const refused = {
     "--isolate": /needs --deploys/,
-    "--deploys --isolate-path /opt": /needs --isolate/,
-    "--deploys --user-pool /run/pool": /--user-pool needs --isolate/,
+    "--deploys --isolate-path /opt --isolate=false": /cannot be combined/,
+    "--user-pool /run/pool": /--user-pool needs --deploys/,
     "--deploys --isolate --isolate-path ~/.nvm": /absolute path/,
   };
   for (const [flags, reason] of Object.entries(refused)) {

@@ -156,7 +156,7 @@ Deno.test("a voter that does not isolate runs nothing of a token without admin",
   assertRun(await admin("rollback shop"), 4, "The secret KEY", advice);
   assertRun(await world.deploy({ version: "v3" }, WITH_SECRETS), 4, "The secret KEY", advice);
   assertRun(await admin("secret set shop KEY"), 0);
-  assertRun(await admin("deploy /shop"), 0, "Warning: without --isolate", "data on node3\n");
+  assertRun(await admin("deploy /shop"), 0);
   await world.runs("1:v3 2:v3 3:v3");
   assertRun(await admin("rollback shop"), 4, advice, "nothing has changed");
 });

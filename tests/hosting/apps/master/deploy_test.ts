@@ -562,9 +562,10 @@ Deno.test("--deploys needs a data directory, and a secured cluster beyond loopba
   assert(code !== 0 && err.includes("Refusing --deploys on 10.0.0.1:8001"), err);
 });
 
-Deno.test("--deploys is refused with --insecure on loopback too, which can expose the HTTP API", async () => {
+Deno.test("--deploys with --insecure does not serve the HTTP API beyond loopback", async () => {
   using world = new DeployWorld();
   const own = ["--host", "127.0.0.1", "--clusterip", "127.0.0.1", "--data", "/open"];
+  own.push("--http", "10.0.0.1:8080", "--http-name", "muster.test");
   const node = world.machines.start(1, ["--deploys", "--makeMasterOnError", "--insecure", ...own]);
   const { code, err } = await world.machines.until(node.done);
   assert(code !== 0 && err.includes("Refusing --deploys with --insecure"), err);

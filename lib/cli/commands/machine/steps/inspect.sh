@@ -57,8 +57,8 @@ inspect_node() {
   say executable "$(readlink "/proc/$(unit MainPID)/exe")"
   for build in "$BUILDS"/*/; do [ ! -d "$build" ] || say build "$(basename "$build")"; done
   if [ -e "$UNDO/started" ]; then say upgrade started; elif [ -d "$UNDO" ]; then say upgrade cut; fi
-  grep -Es '^MUSTER_(HOST|NAME|MYPORT|ADVERTISE|MAKE_MASTER_ON_ERROR|FLAGS|PROXY_[A-Z]*)=' \
-    "$ETC/muster.env" | say_lines setting
+  settings='HOST|NAME|MYPORT|ADVERTISE|MAKE_MASTER_ON_ERROR|FLAGS|PROXY_[A-Z]*|DEPLOYS|ISOLATE'
+  grep -Es "^MUSTER_($settings)=" "$ETC/muster.env" | say_lines setting
   say_file founder "$ETC/founder"
   say_file restored "$ETC/restored"
   say_file removed "$ETC/removed"

@@ -1,0 +1,102 @@
+/** An unsecured node that runs commands, and the other users of its machine. */
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { connect } from "../../lib/mod.ts";
+import { Child, MAIN } from "../support/child.ts";
+import { freePort } from "../support/free_ports.ts";
+import { inFolder } from "../support/in_folder.ts";
+import { ProcessCluster } from "../support/process_cluster.ts";
+
+const AS_NOBODY = { uid: 65_534, gid: 65_534, cwd: "/" };
+const NEEDS_ROOT = { ignore: !canChangeUser() };
+const REFUSED = "admits only its own user and root";
+const REQUEST = '{"type":"hello","protocol":1,"role":"client"}\n';
+
+function canChangeUser(): boolean {
+  try {
+    return Deno.uid() === 0 && new Deno.Command("true", AS_NOBODY).outputSync().success;
+  } catch {
+    return false;
+  }
+}
+
+/** The first line that `nobody` gets for a request. */
+async function answerToNobody(address: string, request = REQUEST): Promise<string> {
+  const script = 'exec 3<>"/dev/tcp/${1/://}" && printf %s "$2" >&3 && head -n 1 <&3';
+  const args = ["-c", script, "bash", address, request];
+  const { stdout } = await new Deno.Command("bash", { args, ...AS_NOBODY }).output();
+  return new TextDecoder().decode(stdout);
+}
+
+function pageRequest(address: string): string {
+  return `GET / HTTP/1.1\r\nhost: ${address}\r\n\r\n`;
+}
+
+Deno.test("muster dev admits other users only with --insecure", NEEDS_ROOT, async () => {
+  await inFolder(async (folder) => {
+    const programs = { parrot: { command: ["cat"], protocol: "plain" } };
+    Deno.writeTextFileSync(`${folder}/services.json`, JSON.stringify({ name: "shop", programs }));
+    for (const flags of [[], ["--insecure"]]) {
+      const ports = [freePort(), freePort()];
+      const [node = "", http = ""] = ports.map((port) => `127.0.0.1:${port}`);
+      const args = ["dev", folder, `--myport=${ports[0]}`, `--http=${ports[1]}`, ...flags];
+      const dev = new Child([Deno.execPath(), "run", "-A", MAIN, ...args]);
+      try {
+        await dev.printed(/^ready/m);
+        const isOpen = flags.length > 0;
+        assertStringIncludes(await answerToNobody(node), isOpen ? "welcome" : REFUSED);
+        assertStringIncludes(await answerToNobody(http, pageRequest(http)), isOpen ? "200" : "403");
+        await using client = await connect({ clusterip: node, context: "none" });
+        assertEquals((await client.members()).members.length, 1);
+        assert(
+          await (await fetch(`http://${http}/`)).text().then((page) => page.includes("<html")),
+        );
+      } finally {
+        await dev.kill();
+      }
+    }
+  });
+});
+
+Deno.test("no member of a cluster with --deploys admits other users", NEEDS_ROOT, async () => {
+  await inFolder(async (folder) => {
+    await using cluster = new ProcessCluster();
+    await using source = new ProcessCluster(new URL("../../main.ts", import.meta.url).pathname);
+    const ada = await cluster.start("ada", undefined, "--deploys", "--data", `${folder}/ada`);
+    assertStringIncludes(await answerToNobody(ada.address), REFUSED);
+    await assertRejects(() => source.start("alan", ada), Error, "--allow-run=sh");
+    source.hasAllPermissions = true;
+    const grace = await source.start("grace", ada);
+    assertStringIncludes(await answerToNobody(grace.address), REFUSED);
+    await assertRejects(() => source.start("alan", grace, "--insecure"), Error, "its own user");
+  });
+});
+
+Deno.test("--deploys joins neither an open cluster nor another user", NEEDS_ROOT, async () => {
+  await inFolder(async (folder) => {
+    await using cluster = new ProcessCluster();
+    const open = await cluster.start("ada", undefined);
+    assertStringIncludes(await answerToNobody(open.address), "welcome");
+    const join = (address: string, ...flags: string[]) =>
+      cluster.start("grace", { address }, "--deploys", "--data", `${folder}/grace`, ...flags);
+    await assertRejects(() => join(open.address), Error, "admits every user of this machine");
+
+    const server = `import socket
+server = socket.create_server(("127.0.0.1", 0))
+print(server.getsockname()[1], flush=True)
+held = []
+while True:
+    held.append(server.accept()[0])
+    held[-1].sendall(b'\\0\\0\\0\\x12{"type":"welcome"}')`;
+    const setUser = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"];
+    const other = new Child([...setUser, "/usr/bin/python3", "-I", "-c", server]);
+    const [port] = await other.printed(/^\d+/);
+    await assertRejects(() => join(`127.0.0.1:${port}`), Error, REFUSED).finally(() =>
+      other.kill()
+    );
+
+    assertStringIncludes(
+      await answerToNobody((await join(open.address, "--insecure")).address),
+      "welcome",
+    );
+  });
+});
