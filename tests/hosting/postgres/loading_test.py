@@ -3,24 +3,30 @@
 from __future__ import annotations
 
 import gzip
+import io
 import json
 import os
 import random
+import resource
 import signal
 import subprocess
 import sys
+import tarfile
+import tempfile
 import threading
 import time
+import tracemalloc
 import unittest
 from collections.abc import Callable
 from contextlib import ExitStack, closing, suppress
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
+from shutil import which
 from typing import Any
 
 import psycopg2
 from layout import VOLUME, Failure, data_major
-from loading import contents, statements
+from loading import contents, statements, unpacking
 from loading.control import quote
 from plain_server import admin, link, run, sql, start, stop
 from sessions import PRIMARY, connect, query
@@ -111,6 +117,31 @@ def pieces_of(script: bytes) -> list[tuple[bytes, bytes | None]]:
 
 def forged(dump: bytes, statement: str) -> bytes:
     return dump.replace(PLACEHOLDER.encode(), statement.ljust(len(PLACEHOLDER)).encode())
+
+
+def added(dump: bytes, after: str, statement: str) -> bytes:
+    """A plain dump with one more statement at the end of the entry that has the text `after`."""
+    end = dump.index(b"\n--\n", dump.index(after.encode()))
+    return dump[:end] + f"\n{statement}\n".encode() + dump[end:]
+
+
+def tar_header(name: str, size: int, kind: bytes = tarfile.REGTYPE) -> bytes:
+    member = tarfile.TarInfo(name)
+    member.size = size
+    member.type = kind
+    return member.tobuf(tarfile.GNU_FORMAT)
+
+
+def unpack(*parts: bytes | tuple[str, bytes]) -> None:
+    """Unpacks a tar archive of raw blocks, and of files as their name and content."""
+    blocks = (
+        part
+        if isinstance(part, bytes)
+        else tar_header(part[0], len(part[1])) + part[1] + bytes(-len(part[1]) % 512)
+        for part in (*parts, ("toc.dat", b"PGDMP"), bytes(1024))
+    )
+    with tempfile.TemporaryDirectory() as top:
+        unpacking.unpack(io.BytesIO(b"".join(blocks)), Path(top, "dump"))
 
 
 def request(name: str, **fields: object) -> str:
@@ -261,6 +292,21 @@ class Essentials(Case):
         self.refuses(plain[: plain.index(b"\\.\n") + 3], "truncated")
         self.assertEqual(list(Path().rglob("ran")), [])
 
+    def test_plain_sql_skips_no_statement_that_was_added(self) -> None:
+        dump_of(VARIED)
+        plain = dumped("--create")
+        for after, statement in {
+            "CREATE EXTENSION IF NOT EXISTS citext": "CREATE EXTENSION pgcrypto;",
+            "COMMENT ON EXTENSION": "COMMENT ON SCHEMA x IS 'mine';",
+            "CREATE DATABASE": "CREATE TABLE public.mine ();",
+            "CREATE PUBLICATION": "DELETE FROM public.t;",
+            "CREATE VIEW public.slow": "ALTER SCHEMA x RENAME TO y;",
+        }.items():
+            with self.subTest(after):
+                self.refuses(added(plain, after, statement), r"at line \d+ .*after the dump's last")
+        statement = "CREATE TABLE public.mine AS TABLE public.slow;"
+        self.refuses(added(plain, "CREATE VIEW public.v", statement), "statement failed")
+
     def test_an_empty_dump_replaces_nothing_unasked(self) -> None:
         empty = dump_of("DROP SCHEMA public; CREATE SCHEMA public")
         for dump in (empty, dumped(""), dumped("-Ft"), dump_of("CREATE EXTENSION citext")):
@@ -316,6 +362,35 @@ class Parsing(unittest.TestCase):
             with suppress(Failure):
                 cut = pieces_of(script[: generator.randrange(len(script))])[:-1]
                 self.assertEqual(cut, expected[: len(cut)], seed)
+
+    def test_an_archives_headers_are_bounded(self) -> None:
+        unpack(("dump/" * 800 + "restore.sql", bytes(1 << 20)))
+        for kind in (tarfile.GNUTYPE_LONGNAME, tarfile.XHDTYPE, tarfile.XGLTYPE):
+            for headers in (
+                tar_header("x", 1 << 20, kind) + bytes(1 << 20),
+                tar_header("x", 0, kind) * 2000,
+            ):
+                self.assertRaisesRegex(Failure, "header", unpack, headers)
+        self.assertRaisesRegex(Failure, "sparse", unpack, tar_header("1.dat", 0, b"S"))
+        empty_files = tar_header("x", 0) * 5000
+        tracemalloc.start()
+        self.addCleanup(tracemalloc.stop)
+        unpack(empty_files)
+        self.assertLess(tracemalloc.get_traced_memory()[1], len(empty_files) + (1 << 20))
+
+    @unittest.skipUnless(which("lz4") and which("zstd"), "needs lz4 and zstd")
+    def test_a_compressed_table_must_be_whole(self) -> None:
+        rows = random.Random(1).randbytes(100_000) + bytes(100_000)
+        for suffix, command in (
+            ("lz4", "lz4 -B4 --no-frame-crc"),
+            ("lz4", "lz4 -B4 -BX"),
+            ("zst", "zstd"),
+            ("zst", "zstd --no-check --stream-size=200000"),
+        ):
+            whole = subprocess.check_output([*command.split(), "-qc"], input=rows)
+            unpack((f"1.dat.{suffix}", whole * 2))
+            for cut in (whole[:5], whole[:-1], whole[:-4], whole[:70_000] + bytes(4)):
+                self.assertRaisesRegex(Failure, "truncated", unpack, (f"1.dat.{suffix}", cut))
 
     def test_an_unknown_line_is_not_skipped(self) -> None:
         self.assertRaises(Failure, contents.parse_entries, "; Header\n7: TABLE DATA public t o\n")
@@ -436,6 +511,21 @@ class Dumps(Case):
         self.refuses(gzip.compress(self.dump)[:-4], "truncated")
         for length in (5, 100, -30, -8, -1):
             self.refuses(self.dump[:length], "truncated")
+
+    def test_no_format_takes_more_than_its_memory(self) -> None:
+        filler = gzip.compress(b"x" * (1 << 20)) * 300
+        dump_of("CREATE TABLE t ()")
+        plain = dumped("")
+        at = plain.index(b"SET ")
+        # The first string of a custom dump is the name of its database.
+        length = self.dump.index(b"source") - 4
+        name = self.dump[:length] + (300 << 20).to_bytes(4, "little")
+        limits = resource.getrlimit(resource.RLIMIT_DATA)
+        resource.setrlimit(resource.RLIMIT_DATA, (256 << 20, limits[1]))
+        self.addCleanup(resource.setrlimit, resource.RLIMIT_DATA, limits)
+        for head, tail in ((plain[:at] + b"--", b"\n" + plain[at:]), (name, b"")):
+            bomb = gzip.compress(head) + filler + gzip.compress(tail)
+            self.refuses(bomb, "takes more than the 256 MiB of memory")
 
     def test_plain_sql_with_any_flags(self) -> None:
         load(self.app, dump_of(f"{VARIED}; ALTER DATABASE source SET work_mem = '9MB'"))

@@ -22,7 +22,7 @@ def main(command: str, *words: str) -> None:
     if command == "check":
         _check(Request(**json.loads(words[0])))
     elif command == "load":
-        with sources.opened(*words[1:]) as source:
+        with sources.opened(*words[1:]) as source, source.within_memory():
             load(Request(**json.loads(words[0])), source)
     elif command == "describe":
         control = open_control()

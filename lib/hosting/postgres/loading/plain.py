@@ -48,6 +48,14 @@ PREAMBLE = re.compile(
 SESSION = re.compile(rb"SET |SELECT pg_catalog\.set_config")
 # pg_restore skips the first without --create. ANALYZE replaces the second.
 IGNORED_KINDS = ("COMMENT - DATABASE", "STATISTICS DATA")
+# What pg_dump writes for the entries that are never loaded, by the start of their titles.
+OWN_STATEMENTS = {
+    "COMMENT": r"COMMENT ON (DATABASE|EXTENSION) ",
+    "DATABASE": r"(CREATE|ALTER|ALTER ROLE .* IN) DATABASE ",
+    "EXTENSION": contents.CREATE_EXTENSION.pattern,
+    "STATISTICS DATA": r"SELECT \* FROM pg_catalog\.pg_(restore|clear)_\w+_stats\(",
+    **{kind: f"(CREATE|ALTER) {kind} " for kind in contents.OMITTED_KINDS},
+}
 UNDEFINED = (errors.UndefinedTable, errors.UndefinedObject, errors.UndefinedFunction)
 
 
@@ -150,15 +158,17 @@ class PlainDump:
             # A large object stays open only within a transaction.
             if entry.is_a("BLOBS"):
                 cursor.execute("BEGIN")
-            for piece in self._statements(entry):
+            for position, piece in enumerate(self._statements(entry)):
+                if not is_wanted and not SESSION.match(piece.text):
+                    self._check_own(entry, piece)
+                    continue
                 try:
-                    if is_wanted or SESSION.match(piece.text):
-                        self._execute(cursor, piece)
+                    self._execute(cursor, piece)
                 except psycopg2.Error as error:
                     # The schemas of extensions have been created with them.
                     if entry.is_a("SCHEMA") and isinstance(error, errors.DuplicateSchema):
                         continue
-                    if not _depends_on(entry, error, omitted):
+                    if position > 0 or not _depends_on(entry, error, omitted):
                         raise self._failure(piece, error) from error
                     is_wanted = False
                     omitted.append(entry)
@@ -166,6 +176,19 @@ class PlainDump:
             if entry.is_a("BLOBS"):
                 cursor.execute("COMMIT")
         return dependents
+
+    def _check_own(self, entry: Entry, piece: Piece) -> None:
+        """Refuses to skip a statement that somebody has added to an omitted entry."""
+        text = piece.text.decode(errors="replace")
+        own = next((each for kind, each in OWN_STATEMENTS.items() if entry.is_a(kind)), None)
+        # After an entry's first statement, pg_dump only alters its object.
+        words = re.findall(r"\w+", entry.title.rpartition(" ")[2])
+        is_change = text.startswith("ALTER ") and set(words) <= set(re.findall(r"\w+", text))
+        if not (re.match(own, text) if own else is_change):
+            raise Failure(
+                f"the statement {self._place_of(piece)} is within an entry that is not loaded"
+                f" ({entry.title[:NAME_CHARACTERS]}): move it after the dump's last line"
+            )
 
     def _execute(self, cursor: Any, piece: Piece) -> None:
         if piece.rows is None:

@@ -18,6 +18,8 @@ from sessions import TRANSIENT_ERRORS
 POLL_SECONDS = 0.5
 # A load leaves this much free on each disk. It is more than a fast disk takes between two polls.
 RESERVE_BYTES = 512 << 20
+# And this many inodes, since a dump in a directory has a file for each large object.
+RESERVE_INODES = 10_000
 # How much of the end of a program's stderr is read, and how much of that is shown.
 ERROR_BYTES = 1 << 20
 ERROR_CHARACTERS = 600
@@ -75,6 +77,11 @@ class Progress:
         if self._full_member or shutil.disk_usage(VOLUME).free < RESERVE_BYTES:
             member = self._full_member or "the member that loads it"
             raise Failure(f"less than {RESERVE_BYTES >> 20} MiB are free on {member}")
+        disk = os.statvfs(VOLUME)
+        if disk.f_files > 0 and disk.f_favail < RESERVE_INODES:
+            raise Failure(
+                f"fewer than {RESERVE_INODES} inodes are free on the member that loads it"
+            )
         if time.monotonic() - self._reported_at >= POLL_SECONDS:
             self._reported_at = time.monotonic()
             emit(bytes=written_bytes)

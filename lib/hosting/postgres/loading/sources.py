@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import resource
 import secrets
 import shutil
 import sys
@@ -20,6 +21,7 @@ from typing import IO, Any
 
 from layout import VOLUME, Failure
 from links import catalog
+from memory import local_megabytes
 
 from loading.control import column, open_control, quote
 from loading.progress import Progress, emit
@@ -34,6 +36,9 @@ TAR_MAGIC_OFFSET = 257
 SQL_HEADER = b"-- PostgreSQL database dump"
 # How much of a file must show its format. Some tools put their own comments before the header.
 HEAD_BYTES = 16 << 10
+# A process that reads an upload may take a quarter of the host's memory, but at least this much.
+LEAST_MEGABYTES = 512
+OUT_OF_MEMORY = "pg_restore failed: out of memory"
 # What to do with a file that is no dump, by its beginning.
 REFUSALS = {
     rb"\Z": "the file is empty",
@@ -55,6 +60,27 @@ class Source:
     # The top directory of a replay's output, or of an unpacked upload.
     directory: Path | None = None
     is_plain: bool = False
+
+    @contextmanager
+    def within_memory(self) -> Iterator[None]:
+        """Limits this process and its programs, so that no upload starves the database."""
+        if self.kind != "file":
+            yield
+            return
+        current, hard = resource.getrlimit(resource.RLIMIT_DATA)
+        limit = max(LEAST_MEGABYTES, local_megabytes() // 4) << 20
+        if current != resource.RLIM_INFINITY:
+            limit = min(limit, current)
+        resource.setrlimit(resource.RLIMIT_DATA, (limit, hard))
+        try:
+            yield
+        except (MemoryError, Failure) as error:
+            if isinstance(error, Failure) and str(error) != OUT_OF_MEMORY:
+                raise
+            raise Failure(
+                f"reading the dump takes more than the {limit >> 20} MiB of memory that it may use:"
+                " it is damaged, or has a huge statement or table of contents"
+            ) from error
 
     def fetch(self, progress: Progress) -> Source:
         """Returns where the dump is afterwards."""

@@ -6,6 +6,7 @@ import os
 import re
 import shutil
 import tarfile
+from collections.abc import Iterator
 from gzip import GzipFile
 from pathlib import Path
 from typing import IO, Any
@@ -16,10 +17,11 @@ from loading.statements import TRUNCATED
 
 # A larger buffer makes tarfile slow for small files.
 BUFFER_BYTES = 64 << 10
-MEMBER = re.compile(r"(toc\.dat|(blob_)?\d+\.dat|blobs(_\d+)?\.toc)(\.gz|\.lz4|\.zst)?")
+# tarfile keeps a member's extended headers in memory. This fits its buffer, and a long path.
+HEADER_BYTES = BUFFER_BYTES + (32 << 10)
+MEMBER = re.compile(r"(toc\.dat|(blob_)?\d{1,10}\.dat|blobs(_\d{1,10})?\.toc)(\.gz|\.lz4|\.zst)?")
 # How pg_dump ends an uncompressed table: after COPY data, after an INSERT, or without any.
 TABLE_END = re.compile(rb"(\\\.\n|;\n|\A)\n\n\Z")
-LZ4_END = bytes(4)
 # A dump names its own files, and pg_restore without recent fixes follows "../" in those names. Its
 # paths have under 1,024 bytes, so no name can lead out of this many nested directories.
 DEPTH = 1024 // len("../")
@@ -30,18 +32,16 @@ def unpack(upload: Any, top: Path) -> Path:
     top.mkdir(0o700)
     directory = top / ("d/" * DEPTH)
     directory.mkdir(parents=True)
-    with tarfile.open(fileobj=upload, mode="r|", bufsize=BUFFER_BYTES) as archive:
-        for member in archive:
-            path = directory / member.name.rpartition("/")[2]
-            data = archive.extractfile(member) if member.isfile() else None
-            if data is None or not MEMBER.fullmatch(path.name):
-                continue
-            if path.exists():
-                raise Failure(f"the archive has several dumps, each with a {path.name}")
-            with path.open("w+b") as file:
-                shutil.copyfileobj(data, file, BUFFER_BYTES)
-                if not _is_whole(path, file):
-                    raise Failure(f"{TRUNCATED}: {path.name} is incomplete")
+    for name, data in _Archive(upload).files():
+        if not MEMBER.fullmatch(name):
+            continue
+        path = directory / name
+        if path.exists():
+            raise Failure(f"the archive has several dumps, each with a {name}")
+        with path.open("w+b") as file:
+            shutil.copyfileobj(data, file, BUFFER_BYTES)
+            if not _is_whole(path, file):
+                raise Failure(f"{TRUNCATED}: {name} is incomplete")
     # This checks gzip's checksum.
     while upload.read():
         pass
@@ -53,6 +53,42 @@ def unpack(upload: Any, top: Path) -> Path:
         if not alias.exists():
             os.link(path, alias)
     return directory
+
+
+class _Archive:
+    """Reads a tar archive in bounded memory."""
+
+    def __init__(self, upload: Any) -> None:
+        self._upload = upload
+        # How much more may be read before the next file's content. `None` within that.
+        self._allowed_bytes: int | None = HEADER_BYTES
+
+    def files(self) -> Iterator[tuple[str, IO[bytes]]]:
+        """Yields the name of each file, without its directory, and its content."""
+        source: Any = self
+        archive: Any
+        with tarfile.open(fileobj=source, mode="r|", bufsize=BUFFER_BYTES) as archive:
+            while member := archive.next():
+                # Its holes would be written out, without any check of the free space.
+                if member.issparse():
+                    raise Failure("the archive has a sparse file: create it without tar --sparse")
+                self._allowed_bytes = None
+                if member.isfile():
+                    data = archive.extractfile(member)
+                    yield member.name.rpartition("/")[2], data
+                    while data.read(BUFFER_BYTES):
+                        pass
+                archive.members.clear()
+                archive.pax_headers.clear()
+                self._allowed_bytes = HEADER_BYTES
+
+    def read(self, size: int) -> bytes:
+        chunk: bytes = self._upload.read(size)
+        if self._allowed_bytes is not None:
+            self._allowed_bytes -= len(chunk)
+            if self._allowed_bytes < 0:
+                raise Failure(f"{TRUNCATED}: a header in the archive is too long")
+        return chunk
 
 
 def _is_whole(path: Path, file: IO[bytes]) -> bool:
@@ -70,14 +106,30 @@ def _is_whole(path: Path, file: IO[bytes]) -> bool:
         while content.read(BUFFER_BYTES):
             pass
         return True
-    if path.suffix == ".lz4":
-        return end.endswith(LZ4_END)
-    if path.suffix == ".zst":
+    if path.suffix in (".lz4", ".zst"):
+        skip_frame = _skip_lz4_frame if path.suffix == ".lz4" else _skip_zstd_frame
         while file.tell() < size:
-            if not _skip_zstd_frame(file):
+            if not skip_frame(file):
                 return False
         return file.tell() == size
     return not is_table or TABLE_END.search(end) is not None
+
+
+def _skip_lz4_frame(file: IO[bytes]) -> bool:
+    """Follows the sizes in a frame's headers (LZ4 Frame Format). False if the file ends first."""
+    flags = int.from_bytes(file.read(5)[4:], "little")
+    content_size_bytes = 8 if flags & 8 else 0
+    dictionary_bytes = 4 if flags & 1 else 0
+    file.seek(1 + content_size_bytes + dictionary_bytes + 1, os.SEEK_CUR)
+    while len(header := file.read(4)) == 4:
+        block = int.from_bytes(header, "little")
+        if block == 0:
+            content_checksum_bytes = 4 if flags & 4 else 0
+            file.seek(content_checksum_bytes, os.SEEK_CUR)
+            return True
+        block_checksum_bytes = 4 if flags & 16 else 0
+        file.seek((block & 0x7FFFFFFF) + block_checksum_bytes, os.SEEK_CUR)
+    return False
 
 
 def _skip_zstd_frame(file: IO[bytes]) -> bool:
