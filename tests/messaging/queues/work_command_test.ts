@@ -14,6 +14,7 @@ Deno.test("queue work settles each job by how its program ends", async () => {
     4) echo no such user >&2; exit 65;;
     5) kill -9 $$;;
     6) exec sleep 1000;;
+    7) printf '%02000000d' 0;;
   esac`;
   const flags = ["-e", node.address, "--concurrency", "2", "--drain-timeout", "0"];
   const worker = startProgram(["queue", "work", "q", ...flags, "--", "sh", "-c", script]);
@@ -22,7 +23,9 @@ Deno.test("queue work settles each job by how its program ends", async () => {
   try {
     assertEquals(await result(1), { attempt: 2 });
     assertEquals(await result(2), "12345678901234567890");
-    assertMatch(String(await result(3)), /^….*\n30000$/s);
+    for (const body of [3, 7]) {
+      assertMatch((await failureOf(result(body))).message, /rejected.*succeeded.*65536 bytes/);
+    }
     assertMatch((await failureOf(result(4))).message, /rejected.*exit code 65: no such user/);
     assertMatch((await failureOf(result(5))).message, /crashes.*SIGKILL/);
   } finally {

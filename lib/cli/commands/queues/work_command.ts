@@ -26,11 +26,14 @@ import { commandOf } from "./queue_access.ts";
 
 /** The exit code that makes a job dead at once: EX_DATAERR of sysexits.h. */
 const EXIT_DEAD = 65;
-/** Characters kept from the end of stderr, or of an oversized stdout. */
+/** Characters kept from the end of stderr. */
 const TAIL_CHARACTERS = 3_000;
+/** Characters of stdout that are read: indented JSON is longer than the result that it makes. */
+const STDOUT_CHARACTERS = 8 * RESULT_BYTES;
 
 interface Run extends ProgramEnd {
-  readonly stdout: string;
+  /** `undefined` if it was too long to keep. */
+  readonly stdout: string | undefined;
   readonly stderr: string;
 }
 
@@ -41,8 +44,8 @@ export const workCommand: Command = commandOf({
   details:
     "CMD gets the body as one line of JSON on stdin, and MUSTER_JOB_ID, MUSTER_JOB_QUEUE and " +
     "MUSTER_JOB_ATTEMPT. Exit code 0 means done, 65 dead, and any other a failure; death by a " +
-    "signal is a crash. Its stdout is the result, as JSON if it parses; past 64 KiB only the end " +
-    "is kept. The end of its stderr is the job's error.\n" +
+    "signal is a crash. Its stdout is the result, as JSON if it parses; past 64 KiB the job is " +
+    "dead. The end of its stderr is the job's error.\n" +
     "On cancellation or a run timeout CMD gets SIGTERM, then SIGKILL after 5 s. If the lease is " +
     "lost, or the drain timeout ends, it is killed at once and its job runs again.",
   examples: [["muster queue work mail --concurrency 4 -- ./send.sh", "four at a time"]],
@@ -113,15 +116,16 @@ function runProgram(
     ...job.traceparent !== undefined && { TRACEPARENT: job.traceparent },
   };
   return new Promise((resolve) => {
-    let [stdout, stderr] = ["", ""];
+    let stdout: string | undefined = "";
+    let stderr = "";
     let killing: Timer | undefined;
     const line = (text: string): void => {
-      stdout += `${text}\n`;
-      if (stdout.length > 4 * RESULT_BYTES) stdout = `…${stdout.slice(-RESULT_BYTES)}`;
+      if (stdout === undefined) return;
+      stdout = stdout.length + text.length > STDOUT_CHARACTERS ? undefined : `${stdout}${text}\n`;
     };
     const child = processes.spawn({ ...start, env: { ...env, ...start.env }, priority: "node" }, {
       line,
-      tooLong: (characters) => line(`(a line of ${characters} characters)`),
+      tooLong: () => stdout = undefined,
       errorLine(text) {
         stderr = `${stderr}${text}\n`.slice(-TAIL_CHARACTERS);
         context.output.err(`${job.id}: ${legibleLine(text)}`);
@@ -130,7 +134,7 @@ function runProgram(
       ended(end) {
         stopListening();
         killing?.cancel();
-        resolve({ ...end, stdout: stdout.slice(0, -1), stderr: stderr.trim() });
+        resolve({ ...end, stdout: stdout?.slice(0, -1), stderr: stderr.trim() });
       },
     });
     const stopListening = onAbort(job.signal, () => {
@@ -147,7 +151,16 @@ function runProgram(
 /** Settles a job by how its program ended, and returns the outcome once it is confirmed. */
 async function settle(job: HeldJob, { code, signal, stdout, stderr }: Run): Promise<string> {
   if (job.signal.aborted) return `stopped (${job.signal.reason.message})`;
-  if (code === 0) return await job.done(resultOf(stdout)).then(() => "done");
+  if (code === 0) {
+    const result = stdout === undefined ? undefined : resultOf(stdout);
+    if (result !== undefined) return await job.done(result).then(() => "done");
+    // Another attempt would do the work again, and fail in the same way.
+    await job.dead(
+      `The program succeeded, but its stdout exceeds the ${RESULT_BYTES} bytes of a result: ` +
+        "print logs to stderr, and store large output elsewhere",
+    );
+    return `dead (its stdout exceeds ${RESULT_BYTES} bytes)`;
+  }
   const end = signal ?? `exit code ${code}`;
   const error = stderr === "" ? end : `${end}: ${stderr}`;
   if (signal !== null) await job.settle({ token: job.token, action: "crash", error, alone: true });
@@ -155,8 +168,8 @@ async function settle(job: HeldJob, { code, signal, stdout, stderr }: Run): Prom
   return `${signal !== null ? "crashed" : code === EXIT_DEAD ? "dead" : "failed"} (${end})`;
 }
 
-/** Converts stdout to a result. No output may fail a job whose program succeeded. */
-function resultOf(stdout: string): Json {
+/** Converts stdout to a result, unless that would be too large. */
+function resultOf(stdout: string): Json | undefined {
   let result: Json = stdout === "" ? null : stdout;
   try {
     const parsed = JSON.parse(stdout);
@@ -166,7 +179,5 @@ function resultOf(stdout: string): Json {
   } catch {
     // It is plain text.
   }
-  return utf8Bytes(JSON.stringify(result)) <= RESULT_BYTES
-    ? result
-    : `…${stdout.slice(-TAIL_CHARACTERS)}`;
+  return utf8Bytes(JSON.stringify(result)) <= RESULT_BYTES ? result : undefined;
 }
