@@ -22,6 +22,7 @@ from contextlib import suppress
 from contextvars import ContextVar
 from contextvars import copy_context
 from datetime import datetime
+from decimal import Decimal
 from functools import lru_cache
 from functools import partial
 from importlib import import_module
@@ -247,6 +248,8 @@ MESSAGE_BYTES = 1_048_576
 MESSAGE_DEPTH = 64
 
 _NEEDS_CHECK = re.compile(r"\d{16}|__proto__")
+_INDEX = re.compile(r"0|[1-9][0-9]{0,9}")
+_NO_INDEX = 2**32 - 1
 
 
 def _dump_model(value: Any) -> Any:
@@ -262,8 +265,28 @@ _ENCODER = json.JSONEncoder(
 
 
 def json_copy(value: Any) -> Any:
-    """Returns a value as it would arrive."""
-    return json.loads(json.dumps(value, default=_dump_model))
+    """Returns a value as it would come back from a node, which holds it as JavaScript does."""
+    return json.loads(
+        json.dumps(value, default=_dump_model),
+        parse_float=_stored_number,
+        parse_int=lambda text: int(text) if len(text) < 16 else _stored_number(text),
+        object_pairs_hook=_stored_object,
+    )
+
+
+def _stored_number(text: str) -> int | float:
+    """A node prints a whole number below 1e21 as its shortest digits, padded with zeros."""
+    number = float(text)
+    return int(Decimal(repr(number))) if number.is_integer() and abs(number) < 1e21 else number
+
+
+def _stored_object(pairs: list[tuple[str, Any]]) -> Message:
+    """Keys that could index an array come first, in ascending order."""
+
+    def rank(pair: tuple[str, Any]) -> int:
+        return min(int(pair[0]), _NO_INDEX) if _INDEX.fullmatch(pair[0]) else _NO_INDEX
+
+    return dict(sorted(pairs, key=rank))
 
 
 def encode(message: Message) -> bytes:
@@ -2938,6 +2961,7 @@ def _operation_result(result: Message, revision: int) -> Any:
 
 
 NUMBERED_STEP = "muster.step:"  # Begins the key of a step that cannot be stored under its name.
+STEPS_MARK = "muster.step:muster.steps#0"  # Tells the cluster that a checkpoint has steps.
 ERROR_NAME_CHARACTERS = 256  # What a record keeps of an error's class and code.
 
 
@@ -3292,6 +3316,7 @@ def save_error(error: Exception, is_exact: bool) -> Message:
 
 def restore_error(saved: Message) -> BaseException:
     """Returns an instance of the saved class if there is one, or else a `StepError`."""
+    saved = {**saved, **json.loads(saved.get("exact", "{}"))}
     fields = {"message": saved["message"], **saved.get("fields", {})}
     if "code" in saved:
         fields["code"] = saved["code"]
@@ -3344,6 +3369,9 @@ def _error_details(error: BaseException, causes: int, has_all: bool, is_exact: b
         args = [*_scalars({str(at): arg for at, arg in enumerate(error.args)}).values()]
         name = f"{type(error).__module__}.{type(error).__qualname__}"
         details["python"] = {"class": name, "args": args if has_all else args[:1]}
+        # The first run gets the original: the copy must keep 20.0, all digits, and the keys' order.
+        if (text := json.dumps(details)) != json.dumps(stored := json_copy(details)):
+            details = {**stored, "exact": text}
     if causes > 0 and isinstance(cause := error.__cause__, Exception):
         brief = step_error_fields(cause, ERROR_FIELD_CHARACTERS)
         details["cause"] = {**brief, **_error_details(cause, causes - 1, has_all, True)}
@@ -3365,7 +3393,7 @@ def _scalars(values: dict[Any, Any]) -> Message:
         if isinstance(name, str) and not name.startswith("__")
         if value is None
         or isinstance(value, str)
-        or (isinstance(value, (int, float)) and abs(value) < 2**53)
+        or (isinstance(value, (int, float)) and abs(value) < 2**128)
     }
 
 
@@ -3903,7 +3931,7 @@ class JobSteps:
 
     def _save_step(self, key: str, value: Any) -> bool:
         with self._writer.mutex:
-            return self._save({**self._saved(), key: value})
+            return self._save({**self._saved(), key: value, STEPS_MARK: True})
 
     def _save(self, checkpoint: Message) -> bool:
         """Replaces the checkpoint, unless that is too large."""
@@ -3951,6 +3979,7 @@ class JobSteps:
                     if key in rest and clip(name, STEP_NAME_CHARACTERS) == name
                 ]
                 if moved:
+                    rest.pop(STEPS_MARK, None)
                     self._writer.record(steps=moved, checkpoint=rest)
                     self._job.checkpoint = rest
             if records:
@@ -5146,7 +5175,7 @@ class Queue:
     def cancel(self, id: str, *, kill: bool = False) -> str:
         """Cancels a job and returns its state. A running job is signalled, and never retried.
 
-        A workflow gets one CANCELLED error and may compensate, unless it is killed.
+        One with a step or wait runs again and gets one CANCELLED error, unless it is killed.
         """
         return str(self._ask("cancel", id=id, kill=kill or None)["state"])
 

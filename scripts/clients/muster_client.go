@@ -1794,6 +1794,7 @@ const (
 	noRoomDelay            = 5 * time.Second
 	replayPatience         = time.Second // for the other branches of a replay to catch up
 	writeRetryPause        = 250 * time.Millisecond
+	stepsMark              = "muster.step:muster.steps#0" // tells the cluster that a checkpoint has steps
 	recognizeErrors        = "test the error with errors.Is or errors.As"
 )
 
@@ -2345,6 +2346,9 @@ func (s *jobSteps) save(key string, value any) (json.RawMessage, error) {
 	if steps[key], err = marshal(value); err != nil {
 		return nil, s.job.refused("checkpoint", err)
 	}
+	if s.hasHandler { // A job from Take cannot learn of its cancellation, and so cannot compensate.
+		steps[stepsMark] = json.RawMessage("true")
+	}
 	if isSaved, err := s.saveCheckpoint(steps, key); !isSaved {
 		return nil, err
 	}
@@ -2387,6 +2391,7 @@ func (s *jobSteps) append(records ...Fields) error {
 		if moved == nil {
 			break
 		}
+		delete(rest, stepsMark)
 		checkpoint, err := json.Marshal(rest)
 		if err == nil {
 			err = s.write(Fields{"steps": moved, "checkpoint": json.RawMessage(checkpoint)})
@@ -3154,7 +3159,7 @@ func (q Queue) Peek(ctx context.Context, state string, limit int, after string) 
 }
 
 // Cancel cancels a job and returns its state. A running job is signalled, and never retried.
-// A workflow gets one CANCELLED error, and may compensate.
+// One with a step or wait runs again, gets one CANCELLED error, and may compensate.
 func (q Queue) Cancel(ctx context.Context, id string) (string, error) {
 	job, err := As[JobInfo](q.ask(ctx, "cancel", Fields{"id": id}))
 	return job.State, err
@@ -4056,7 +4061,7 @@ func (s *savedError) restore(into reflect.Value) {
 		into = into.Elem()
 	}
 	if into.Kind() != reflect.Struct {
-		_ = json.Unmarshal(s.Value, into.Addr().Interface())
+		restoreScalar(s.Value, into.Addr().Interface())
 		return
 	}
 	for i := 0; i < into.NumField(); i++ {
@@ -4067,7 +4072,7 @@ func (s *savedError) restore(into reflect.Value) {
 		if cause, isError := field.(*error); isError && s.Cause != nil {
 			*cause = s.Cause.stepError()
 		} else if value := s.Fields[into.Type().Field(i).Name]; value != nil {
-			_ = json.Unmarshal(value, field)
+			restoreScalar(value, field)
 		}
 	}
 }
@@ -4117,8 +4122,17 @@ func scalarJSON(value reflect.Value, hasStrings bool) (data json.RawMessage) {
 		data, _ = json.Marshal(clip(value.String(), errorFieldCharacters))
 	case kind >= reflect.Bool && kind <= reflect.Float64:
 		data, _ = json.Marshal(value.Interface())
+		if (value.CanInt() || value.CanUint()) && len(data) >= 16 && data[0] != '"' { // A node might round it.
+			data, _ = json.Marshal(string(data))
+		}
 	}
 	return data
+}
+
+func restoreScalar(data json.RawMessage, into any) {
+	if json.Unmarshal(data, into) != nil {
+		_ = json.Unmarshal([]byte(strings.Trim(string(data), `"`)), into)
+	}
 }
 
 // stepFailures decides which errors of steps without Attempts a later run gets again.
@@ -4598,6 +4612,63 @@ func (s *stepScope) failed(call *stepCall, err error, note string) {
 	s.hasJustFailed = true
 }
 
+// storedJSON returns valid JSON as it would come back from a node, which holds it as JavaScript does.
+// So a step's value has the same numbers, escapes and order of keys in the first run as in a replay.
+func storedJSON(data json.RawMessage) json.RawMessage {
+	if !json.Valid(data) {
+		return data
+	}
+	return json.RawMessage(storedValue(json.NewDecoder(bytes.NewReader(data))))
+}
+
+func storedValue(decoder *json.Decoder) string {
+	switch token, _ := decoder.Token(); token {
+	case json.Delim('['):
+		var items []string
+		for decoder.More() {
+			items = append(items, storedValue(decoder))
+		}
+		_, _ = decoder.Token()
+		return "[" + strings.Join(items, ",") + "]"
+	case json.Delim('{'):
+		return storedObject(decoder)
+	case 0.0: // Also -0.
+		return "0"
+	default:
+		var text strings.Builder
+		encoder := json.NewEncoder(&text)
+		encoder.SetEscapeHTML(false)
+		_ = encoder.Encode(token)
+		return strings.TrimSuffix(text.String(), "\n")
+	}
+}
+
+// storedObject puts the keys that could index an array first, in ascending order.
+func storedObject(decoder *json.Decoder) string {
+	var keys []string
+	values := map[string]string{}
+	for decoder.More() {
+		key := storedValue(decoder)
+		if values[key] == "" {
+			keys = append(keys, key)
+		}
+		values[key] = storedValue(decoder)
+	}
+	_, _ = decoder.Token()
+	rank := func(quoted string) uint64 {
+		key := quoted[1 : len(quoted)-1]
+		if index, err := strconv.ParseUint(key, 10, 32); err == nil && strconv.FormatUint(index, 10) == key {
+			return index
+		}
+		return math.MaxUint32
+	}
+	sort.SliceStable(keys, func(a, b int) bool { return rank(keys[a]) < rank(keys[b]) })
+	for at, key := range keys {
+		keys[at] = key + ":" + values[key]
+	}
+	return "{" + strings.Join(keys, ",") + "}"
+}
+
 const resubscribePause = 500 * time.Millisecond
 
 // A TopicEvent is an event, or stands in for missed ones if Lost is not 0.
@@ -4999,22 +5070,15 @@ type ChildOutcome struct {
 }
 
 // Step runs action unless an earlier attempt did, and stores its value. Steps with one name are
-// matched in the order of their calls; one that fails does not count.
+// matched in the order of their calls; one that fails does not count, and returns the zero value.
 func Step[T any](job *Job, name string, action func() (T, error)) (T, error) {
 	return StepWith(job, name, StepOptions{}, action)
 }
 
 // StepWith is Step with options. Between its attempts the job is parked, as by Job.Sleep.
 func StepWith[T any](job *Job, name string, options StepOptions, action func() (T, error)) (T, error) {
-	var returned T
-	data, err := job.steps.step(name, options, func() (value any, err error) {
-		returned, err = action()
-		return returned, err
-	})
-	if err != nil && options.Attempts == 0 {
-		return returned, err
-	}
-	value, decodeErr := As[T](data, err)
+	data, err := job.steps.step(name, options, func() (any, error) { return action() })
+	value, decodeErr := As[T](storedJSON(data), err)
 	if err == nil && decodeErr != nil && job.steps.isWorkflow() {
 		job.state.exit(runEnding{failure: fmt.Errorf("step %q has a value of another type: %w", name, decodeErr)})
 	}

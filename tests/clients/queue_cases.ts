@@ -152,6 +152,36 @@ export const QUEUE_CASES: Record<string, (fixture: LibraryFixture) => Promise<vo
     assertEquals((await failureOf(client.do("enqueue", ["small", 1]))).code, "QUEUE_FULL");
   },
 
+  async "an id holds beyond its window while its job waits"({ node, client }) {
+    await node.queue("reminders").create({ dedupWindowMs: 0 });
+    const [at, trace] = [Date.now() + 3_600_000, `00-${"a".repeat(32)}-${"b".repeat(16)}-01`];
+    const put = () => client.do("enqueue-with", ["reminders", "ada", at, trace]);
+    const { id } = await put() as unknown as EnqueuedJob;
+    assertEquals(await put(), { id, duplicate: true });
+  },
+
+  async "a worker that fails every job kills none beside a healthy one"(fixture) {
+    await using jobs = await workedQueue(fixture, { attempts: 3 });
+    const gate = Promise.withResolvers<void>();
+    let isBusy = false;
+    await using _ = jobs.queue.work(() => {
+      isBusy = true;
+      return gate.promise;
+    });
+    try {
+      // The library has only two slots, so the healthy worker gets one of these.
+      await jobs.queue.putMany(Array(3).fill({ body: "gate" }));
+      await eventually("the healthy worker is busy", () => isBusy);
+      jobs.openGate();
+      const enqueued = await jobs.queue.putMany(Array(30).fill({ body: "fail" }));
+      await jobs.until(enqueued[4]!.id, ({ failures }) => failures > 0);
+      gate.resolve();
+      for (const { id } of enqueued) await jobs.result(id);
+    } finally {
+      gate.resolve();
+    }
+  },
+
   async "a handler's outcome settles its job"(fixture) {
     await using jobs = await workedQueue(fixture);
     for (const body of [null, false, 0, "é"]) assertEquals(await jobs.run(body), body);
@@ -198,6 +228,7 @@ export const QUEUE_CASES: Record<string, (fixture: LibraryFixture) => Promise<vo
       values,
       checkpoint: {
         mail: values[0],
+        "muster.step:muster.steps#0": true,
         "muster.step:mail#2": values[1],
         "mail#2": values[2],
         "muster.step:mail#3": values[3],

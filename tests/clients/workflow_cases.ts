@@ -27,6 +27,8 @@
  * | send | name, body | as `step`, with another body |
  * | declined | name, attempts? | status, code and cause of a step's error, caught by its class |
  * | original | body, flow | "card" with an inner step; "caught" after the flow, but not for a copy |
+ * | awkward | name | null; outside a step, it calls with the value of a step and the error of another, as the language prints them |
+ * | hang | name | as `step`, but it then throws once the handler is signalled |
  * | throw | | throws outside a step |
  * | nested | | sleeps inside a step |
  * | call | name | as `step`, but outside a step; only for `BLOCKING_CASES` |
@@ -159,7 +161,7 @@ export const BLOCKING_CASES: typeof WORKFLOW_CASES = {
     assertEquals(flows.ran.splice(0), ["caught"]);
     await flows.put("stopped", [["step", "a"], ["signalled"], ["try", [["step", "b"]], undo]]);
     await flows.until(() => flows.ran.includes("a"));
-    await flows.queue.cancel("stopped");
+    await flows.queue.cancel("stopped", { kill: true });
     await flows.inState("stopped", "cancelled");
     assertEquals(flows.ran, ["a", "caught"]);
   },
@@ -205,6 +207,35 @@ export const WORKFLOW_CASES: Record<string, (fixture: LibraryFixture) => Promise
     await flows.do("rerun", "order", "cleanup");
     await flows.result("order");
     assertEquals(flows.ran.slice(4), ["cleanup"]);
+  },
+
+  async "a step's value and error look the same in the first run and in every replay"(fixture) {
+    await using flows = await flowQueue(fixture, { attempts: 2 });
+    const replays = [["step", "flaky"], NAP, NAP];
+    for (const [id, before] of Object.entries({ checkpoint: [], records: [NAP] })) {
+      await flows.put(id, [...before, ["awkward", "price"], ["step", "between"], ...replays]);
+      await flows.result(id);
+      const seen = flows.ran.splice(0).filter((body) => body.includes("907"));
+      assertEquals(seen, Array(4).fill(seen[0]));
+    }
+  },
+
+  async "a job that is cancelled after a step compensates, although it never waited"(fixture) {
+    await using flows = await flowQueue(fixture, { attempts: 2, backoffMs: HOUR_MS });
+    const cancel = async (id: string) => {
+      await flows.queue.cancel(id);
+      assertMatch(await flows.failure(id), /was cancelled/);
+      return String(flows.ran.splice(0));
+    };
+    await flows.put("delayed", [["step", "charge"], ["step", "bad"]]);
+    await flows.inState("delayed", "delayed");
+    assertEquals(await cancel("delayed"), "charge,bad");
+    assertEquals(String(await flows.do("steps", "delayed")), "step,cancelled");
+    for (const [id, first] of Object.entries({ plain: ["step", "a"], retried: ["step", "a", 3] })) {
+      await flows.put(id, [first, ["try", [["hang", "ship"]], REFUND]]);
+      await flows.until(() => flows.ran.includes("ship"));
+      assertEquals(await cancel(id), "a,ship,refund");
+    }
   },
 
   async "a step has its own attempts, and its last error is recorded"(fixture) {
@@ -492,7 +523,7 @@ export const WORKFLOW_CASES: Record<string, (fixture: LibraryFixture) => Promise
     // The step is refused in the checkpoint, in a plain job's records, and in a workflow's.
     await lose({}, saga);
     await lose({ historyMs: HOUR_MS }, saga);
-    await lose({}, [["sleep", "start", 0], ...saga]);
+    await lose({}, [NAP, ...saga]);
   },
 
   async "a parent whose children find no room is delayed, and does not compensate"(fixture) {

@@ -40,7 +40,7 @@ export function jobActions(queue, { id, state }) {
       label: "Cancel job",
       isDestructive: true,
       confirm: `Job ${id} will not finish. If it is running, its worker is told to stop. ` +
-        "A workflow runs once more to compensate, and its children are cancelled too.",
+        "If it has a step or wait, it runs once more to compensate. Its children are cancelled too.",
       command: () => cli("queue", "cancel", queue, id),
       run: () => cancel(queue, id, false),
     }),
@@ -72,13 +72,12 @@ async function cancel(queue, id, kill) {
  * @param {string} queue
  * @param {BriefReport} job
  */
-export function workflowActions(queue, { id, state, body, events, awaitedSignals, cancelled }) {
+export function workflowActions(queue, job) {
+  const { id, state, body, checkpoint, events, awaitedSignals, cancelled } = job;
   const path = url`queues/${queue}/jobs/${id}`;
   const isFinished = state === "done" || state === "cancelled";
-  const compensates = events.some(({ type, status }) =>
-    ["sleep", "wait", "children", "backoff"].includes(type) ||
-    (type === "step" && (status === "failed" || status === "cleared"))
-  );
+  const compensates = checkpoint !== undefined ||
+    events.some(({ type }) => ["step", "sleep", "wait", "children", "backoff"].includes(type));
   const steps = events.flatMap(({ type, name, status }) =>
     type === "signal" || status === "caught" ? [] : name ?? []
   );

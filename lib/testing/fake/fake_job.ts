@@ -159,7 +159,7 @@ export class FakeJob {
   async #settle(settlement: Settlement): Promise<void> {
     const { run } = this;
     if (settlement.action === "done") {
-      if (this.#has("cancelled")) return this.#finish("cancelled");
+      if (this.#records.some(({ type }) => type === "cancelled")) return this.#finish("cancelled");
       run.result = settlement.result ?? null;
       return this.#finish("done");
     }
@@ -193,10 +193,6 @@ export class FakeJob {
     }
     if (cancelAt === undefined || this.#isCancelled) return undefined;
     return `The job ended as "${this.run.state}" without parking on "${cancelAt}" to be cancelled`;
-  }
-
-  #has(...types: StepRecord["type"][]): boolean {
-    return this.#records.some(({ type }) => types.includes(type));
   }
 
   /** Appends a step or wait, leaves room for its outcomes, and returns its index. */
@@ -256,7 +252,6 @@ export class FakeJob {
 
   #cancel(): void {
     this.#isCancelled = true;
-    if (!this.#has("sleep", "backoff", "wait", "children")) return this.#finish("cancelled");
     for (const index of this.#children.keys()) {
       this.#store(index, { type: "child", id: `child-${index}`, state: "cancelled", late: true });
     }

@@ -19,6 +19,7 @@ const (
 	noRoomDelay            = 5 * time.Second
 	replayPatience         = time.Second // for the other branches of a replay to catch up
 	writeRetryPause        = 250 * time.Millisecond
+	stepsMark              = "muster.step:muster.steps#0" // tells the cluster that a checkpoint has steps
 	recognizeErrors        = "test the error with errors.Is or errors.As"
 )
 
@@ -570,6 +571,9 @@ func (s *jobSteps) save(key string, value any) (json.RawMessage, error) {
 	if steps[key], err = marshal(value); err != nil {
 		return nil, s.job.refused("checkpoint", err)
 	}
+	if s.hasHandler { // A job from Take cannot learn of its cancellation, and so cannot compensate.
+		steps[stepsMark] = json.RawMessage("true")
+	}
 	if isSaved, err := s.saveCheckpoint(steps, key); !isSaved {
 		return nil, err
 	}
@@ -612,6 +616,7 @@ func (s *jobSteps) append(records ...Fields) error {
 		if moved == nil {
 			break
 		}
+		delete(rest, stepsMark)
 		checkpoint, err := json.Marshal(rest)
 		if err == nil {
 			err = s.write(Fields{"steps": moved, "checkpoint": json.RawMessage(checkpoint)})

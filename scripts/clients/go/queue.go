@@ -139,7 +139,7 @@ func (q Queue) Peek(ctx context.Context, state string, limit int, after string) 
 }
 
 // Cancel cancels a job and returns its state. A running job is signalled, and never retried.
-// A workflow gets one CANCELLED error, and may compensate.
+// One with a step or wait runs again, gets one CANCELLED error, and may compensate.
 func (q Queue) Cancel(ctx context.Context, id string) (string, error) {
 	job, err := As[JobInfo](q.ask(ctx, "cancel", Fields{"id": id}))
 	return job.State, err

@@ -79,7 +79,7 @@ func (s *savedError) restore(into reflect.Value) {
 		into = into.Elem()
 	}
 	if into.Kind() != reflect.Struct {
-		_ = json.Unmarshal(s.Value, into.Addr().Interface())
+		restoreScalar(s.Value, into.Addr().Interface())
 		return
 	}
 	for i := 0; i < into.NumField(); i++ {
@@ -90,7 +90,7 @@ func (s *savedError) restore(into reflect.Value) {
 		if cause, isError := field.(*error); isError && s.Cause != nil {
 			*cause = s.Cause.stepError()
 		} else if value := s.Fields[into.Type().Field(i).Name]; value != nil {
-			_ = json.Unmarshal(value, field)
+			restoreScalar(value, field)
 		}
 	}
 }
@@ -140,6 +140,15 @@ func scalarJSON(value reflect.Value, hasStrings bool) (data json.RawMessage) {
 		data, _ = json.Marshal(clip(value.String(), errorFieldCharacters))
 	case kind >= reflect.Bool && kind <= reflect.Float64:
 		data, _ = json.Marshal(value.Interface())
+		if (value.CanInt() || value.CanUint()) && len(data) >= 16 && data[0] != '"' { // A node might round it.
+			data, _ = json.Marshal(string(data))
+		}
 	}
 	return data
+}
+
+func restoreScalar(data json.RawMessage, into any) {
+	if json.Unmarshal(data, into) != nil {
+		_ = json.Unmarshal([]byte(strings.Trim(string(data), `"`)), into)
+	}
 }

@@ -32,22 +32,15 @@ type ChildOutcome struct {
 }
 
 // Step runs action unless an earlier attempt did, and stores its value. Steps with one name are
-// matched in the order of their calls; one that fails does not count.
+// matched in the order of their calls; one that fails does not count, and returns the zero value.
 func Step[T any](job *Job, name string, action func() (T, error)) (T, error) {
 	return StepWith(job, name, StepOptions{}, action)
 }
 
 // StepWith is Step with options. Between its attempts the job is parked, as by Job.Sleep.
 func StepWith[T any](job *Job, name string, options StepOptions, action func() (T, error)) (T, error) {
-	var returned T
-	data, err := job.steps.step(name, options, func() (value any, err error) {
-		returned, err = action()
-		return returned, err
-	})
-	if err != nil && options.Attempts == 0 {
-		return returned, err
-	}
-	value, decodeErr := As[T](data, err)
+	data, err := job.steps.step(name, options, func() (any, error) { return action() })
+	value, decodeErr := As[T](storedJSON(data), err)
 	if err == nil && decodeErr != nil && job.steps.isWorkflow() {
 		job.state.exit(runEnding{failure: fmt.Errorf("step %q has a value of another type: %w", name, decodeErr)})
 	}

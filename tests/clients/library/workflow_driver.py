@@ -24,6 +24,15 @@ def charge(client, job, body):
         raise DeclinedError(["caught"], 51) from None
 
 
+AWKWARD = {"z": (20.0, -0.0, 2.0**60, 1e21, 10**21, 0.1), "907": 95, 15: 30, "01": True, None: 1}
+
+
+def refuse():
+    error = DeclinedError(20.0, 51)
+    error.args, error.details = (20.0,), {"907": 95, "15": 2**62 + 1}
+    raise error
+
+
 def flow_handler(client):
     def run(job, flow):
         return [follow(job, *instruction) for instruction in flow]
@@ -64,6 +73,21 @@ def flow_handler(client):
                 status = error.status[0]
             run(job, second)
             return status
+        if what == "awkward":
+            value = job.step(first, lambda: AWKWARD)
+            try:
+                job.step("declined", refuse)
+            except DeclinedError as error:
+                client.call(job.queue, repr([value, error, error.status, error.details]))
+            return value.clear()
+        if what == "hang":
+
+            def hang():
+                client.call(job.queue, first)
+                job.cancelled.wait()
+                raise InterruptedError
+
+            return job.step(first, hang)
         if what == "throw":
             raise ValueError("Given up")
         if what == "big":
@@ -145,6 +169,15 @@ def async_flow_handler(client):
                 status = error.status[0]
             await run(job, second)
             return status
+        if what == "awkward":
+            value = await job.step(first, lambda: AWKWARD)
+            try:
+                await job.step("declined", refuse)
+            except DeclinedError as error:
+                await call(job, repr([value, error, error.status, error.details]))
+            return value.clear()
+        if what == "hang":
+            return await job.step(first, lambda: asyncio.gather(call(job, first), asyncio.Future()))
         if what == "throw":
             raise ValueError("Given up")
         if what == "big":

@@ -91,8 +91,8 @@ const CASES: Record<string, (create: Create) => Promise<void>> = {
     assertEquals(await q.counts(), { done: 2 });
   },
 
-  async "a unique id is free again when its job has finished"(create) {
-    const q = await create({ unique: true, dedupWindowMs: 0 });
+  async "an id outlasts its window until its job has finished"(create) {
+    const q = await create({ dedupWindowMs: 0 });
     const ids = await q.put({ body: 1, id: "a" });
     const job = await (await q.open()).next();
     assertEquals(await q.put({ body: 2, id: "a" }), ids);
@@ -101,6 +101,42 @@ const CASES: Record<string, (create: Create) => Promise<void>> = {
     const end = performance.now() + 5_000;
     while ((await q.put({ body: 3, id: "a" }))[0] === ids[0]) assert(performance.now() < end);
     assertEquals(await q.counts(), { ready: 1, done: 1 });
+  },
+
+  async "a job hands its id to its successor, and a queue may opt out of holding ids"(create) {
+    const q = await create({ dedupWindowMs: 0 });
+    await q.put({ body: 1, id: "a" });
+    const { next } = await q.open();
+    const then = { jobs: [{ queue: q.name, body: 2, id: "a" }] };
+    const { jobs } = await q.ask("complete", { token: (await next()).token, then });
+    assertEquals([jobs[0]?.duplicate, (await next()).body], [false, 2]);
+    const plain = await create({ unique: false });
+    assertEquals((await plain.ask("create")).options.unique, false);
+  },
+
+  async "a consumer that only fails gets one job at a time, until it heals"(create) {
+    const q = await create();
+    const [broken, healthy] = [await q.open(), await q.open()];
+    await q.put(...numbered(12));
+    const failAll = async (jobs: Delivery[]) => {
+      for (const job of jobs) await q.settle(job, "fail");
+      return bodies(jobs);
+    };
+    assertEquals(await failAll(await broken.take(1)), [0]);
+    // It is alone, so nothing holds it back.
+    assertEquals(await failAll(await broken.take(1)), [0]);
+    const [busy] = await healthy.take(1);
+    assertEquals(await failAll(await broken.take(1)), [1]);
+    assertEquals(await failAll(await broken.take(1_000, 5_000)), [2]);
+    const probe = await broken.take(1_000, 5_000);
+    assertEquals(bodies(probe), [3]);
+    await q.settle(probe[0], "done");
+    await q.settle(busy, "done");
+    const share = await broken.take(4);
+    assertEquals(share.length, 4);
+    // Once jobs fail everywhere, nobody is held back.
+    await failAll([...share, ...await healthy.take()]);
+    assertEquals((await broken.take()).length, 10);
   },
 
   async "priority comes first, but a key keeps its order across retries"(create) {

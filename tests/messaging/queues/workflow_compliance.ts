@@ -15,6 +15,7 @@ import {
   type NewJob,
   type NewStep,
   type StepRecord,
+  STEPS_MARK,
   type Wait,
 } from "../../../lib/messaging/queues/protocol/mod.ts";
 import { failureOf } from "../../support/local_cluster.ts";
@@ -82,7 +83,10 @@ function working(q: Subject, handler: (job: Job) => unknown) {
 /** What an engine with workflows, history and groups must do. */
 export const WORKFLOW_CASES: Record<string, (create: Create) => Promise<void>> = {
   async "before the first workflow, a producer's id outlasts its window"(create) {
-    const [q, other] = [await create({ dedupWindowMs: 0 }), await create({ dedupWindowMs: 0 })];
+    const [q, other] = [
+      await create({ dedupWindowMs: 0, unique: false }),
+      await create({ dedupWindowMs: 0, unique: false }),
+    ];
     const names = ["cancel", "retry", "move", "purge", "twice"];
     const ids = await q.put(...names.map((id) => ({ body: id, id, delayMs: HOUR })));
     // The ids are forgotten once a new one fits.
@@ -341,28 +345,64 @@ export const WORKFLOW_CASES: Record<string, (create: Create) => Promise<void>> =
     assertEquals(await home.ask("cancel", { id }), { state: "waiting" });
   },
 
-  async "a job whose retry has succeeded is cancelled like any other"(create) {
-    const q = await create();
+  async "a cancelled job compensates if it has a step, wherever and whenever that is stored"(
+    create,
+  ) {
+    const saved = { charge: 1, [STEPS_MARK]: true };
+    const save = (checkpoint: Json) => (q: Subject, { token }: Delivery) =>
+      q.ask("save", { token, checkpoint });
+    const record = (q: Subject, job: Delivery) => write(q, job, 1, step("charge"));
+    const stores = [
+      { store: record, hasStep: true },
+      { store: save(saved), hasStep: true },
+      { store: save({ offset: 1 }), hasStep: false },
+    ];
+    const q = await create({ historyMs: 0 });
     const { next } = await q.open(true);
-    for (const isRecovered of [true, false]) {
-      const [id] = await q.put({ body: 0 });
-      await park(q, await next(), { type: "backoff", name: "get", ms: 0, error: { message: "" } });
-      const job = await next();
-      await write(q, job, 1, step(isRecovered ? "get" : "other"));
-      await q.ask("cancel", { id });
-      await q.settle(job, "release");
-      assertEquals(await stateOf(q, id), isRecovered ? "cancelled" : "ready");
+    for (const { store, hasStep } of stores) {
+      for (const when of ["delayed", "running", "in the step", "killed in the step"]) {
+        const [id] = await q.put({ body: 0 });
+        const job = await next();
+        const kill = when.startsWith("killed");
+        if (!when.endsWith("step")) await store(q, job);
+        if (when === "delayed") await q.settle(job, "release", { delayMs: HOUR });
+        await q.ask("cancel", { id, kill });
+        if (when.endsWith("step")) await store(q, job);
+        await q.settle(job, "release");
+        assertEquals(await stateOf(q, id), hasStep && !kill ? "ready" : "cancelled", when);
+        if (!hasStep || kill) continue;
+        const again = await next();
+        assertEquals(again.workflow?.cancelled, true);
+        await write(q, again, 1, { type: "cancelled", name: "ship" });
+        await q.settle(again, "done");
+        assertEquals(await stateOf(q, id), "cancelled");
+      }
     }
   },
 
-  async "a child whose step has failed without a retry compensates"(create) {
+  async "a retry is left to another consumer for a while, also in a group"(create) {
+    for (const options of [{}, { group: "tenant" }]) {
+      const q = await create();
+      const [first, second] = [await q.open(), await q.open()];
+      await second.take();
+      await q.put({ body: "retried", ...options });
+      await q.settle(await first.next(), "fail");
+      await q.put({ body: "next" });
+      assertEquals(bodies(await first.take()), ["next"]);
+      await q.settle(await second.next(), "fail");
+      await q.settle(await first.next(), "fail");
+      // The second consumer does not come again.
+      if (!("group" in options)) assertEquals((await first.next()).attempt, 4);
+    }
+  },
+
+  async "a child compensates only if it has a step"(create) {
     const [q, home] = [await create(), await create()];
     const [parents, { next }] = [await q.open(true), await home.open(true)];
     const [parent] = await q.put({ body: 0 });
     await fanOut(q, await parents.next(), home, { body: "failed" }, { body: "plain" });
     const [failed, plain] = [await next(), await next()];
     await write(home, failed, 1, { type: "step", name: "hotel", error: { message: "Full" } });
-    await write(home, plain, 1, step("hotel"));
     for (const job of [failed, plain]) await home.settle(job, "release", { delayMs: HOUR });
     await q.ask("cancel", { id: parent });
     await until(home, async () => await stateOf(home, plain.id) === "cancelled");
@@ -519,7 +559,7 @@ export const WORKFLOW_CASES: Record<string, (create: Create) => Promise<void>> =
   },
 
   async "a producer's id names its job after the window, unless it is ambiguous"(create) {
-    const q = await create({ dedupWindowMs: 0 });
+    const q = await create({ dedupWindowMs: 0, unique: false });
     const [first] = await q.put({ body: 1, id: "a" });
     const [second] = await q.put({ body: 2, id: "a" }, { body: 3, id: first });
     assertEquals([(await q.ask("job", { id: "a" })).id, (await q.ask("job", { id: first })).body], [

@@ -48,7 +48,7 @@ Deno.test("plain jobs, their steps and reads do not pass the gate", async () => 
   const gates: string[] = [];
   using _ = replace("enable", ({ name }) => Promise.resolve(void gates.push(name)));
   work(async (job) => [await job.step("a", () => 1), job.checkpoint]);
-  assertEquals(await wait(run()), [1, { a: 1 }]);
+  assertEquals(await wait(run()), [1, { a: 1, "muster.step:muster.steps#0": true }]);
   await wait(queue.put(null, { id: "later", delayMs: 60_000 }));
   await wait(
     Promise.all([
@@ -245,7 +245,11 @@ Deno.test("with history, a plain step still throws after a cancel, so that final
   await world.run(1_000);
   await wait(queue.cancel(id));
   await world.run(5_000);
-  assertEquals(seen, ["CANCELLED"]);
+  // The interrupted run throws it, and so does the one that may compensate.
+  assertEquals([seen, (await wait(queue.job(id))).state], [
+    ["CANCELLED", "CANCELLED"],
+    "cancelled",
+  ]);
 });
 
 Deno.test("a plain step that is not stored throws, but starts no compensation", async () => {

@@ -1,4 +1,6 @@
 // deno-lint-ignore-file explicit-module-boundary-types -- JavaScript has no type annotations.
+import { once } from "node:events";
+import { inspect } from "node:util";
 
 class Declined extends Error {
   status = 402;
@@ -51,6 +53,23 @@ export function flowHandler(cluster) {
         return job.step("card", () => cluster.call(job.queue, body).then(receipt, decline))
           .catch((error) => error.list ? run(flow).then(() => "caught") : Promise.reject(error));
       },
+      async awkward(name) {
+        const value = await job.step(name, () => ({
+          907: -0,
+          15: [undefined, 2 ** 60],
+          at: new Date(0),
+          none: undefined,
+        }));
+        const { status } = await job.step("declined", () => Promise.reject(new Declined()))
+          .catch((error) => error);
+        await cluster.call(job.queue, inspect([value, status]));
+        value.changed = true;
+      },
+      hang: (name) =>
+        job.step(name, async () => {
+          await Promise.all([once(job.signal, "abort"), cluster.call(job.queue, name)]);
+          throw job.signal.reason;
+        }),
       throw: () => Promise.reject(new Error("Given up")),
       nested: () => job.step("outer", () => job.sleep("inner", 0)),
     };

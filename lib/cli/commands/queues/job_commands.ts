@@ -208,7 +208,8 @@ export const JOB_COMMANDS: readonly Command[] = [
   commandOf({
     usage: ["queue cancel QUEUE ID"],
     summary: "cancel a job",
-    details: "A workflow runs once more to compensate, and its children are cancelled too.",
+    details:
+      "A job with a step or wait runs once more to compensate. Its children are cancelled too.",
     examples: [[
       "muster queue cancel mail 4fj2k9xa-17",
       "if it runs, signal it and never retry it",

@@ -154,7 +154,7 @@ const OPTIONS: Record<
     "silence after which a consumer loses its jobs",
   ],
   dedupWindowMs: ["dedup-window", period(), "how long an --id is a duplicate"],
-  unique: ["unique", SWITCH, "an --id is also a duplicate while its job waits or runs"],
+  unique: ["unique", SWITCH, "an --id holds while its job waits or runs (true)"],
   keepResultsMs: ["keep-results", period(1_000), "how long results are kept"],
   keepResultsBytes: ["keep-results-bytes", SIZE, "space for results"],
   historyMs: ["history", period(), "how long finished jobs keep their body, steps and attempts"],

@@ -5,6 +5,7 @@ import {
   releaseOfVersion,
 } from "../../../base/core/mod.ts";
 import { bad } from "./checks.ts";
+import type { Tables } from "./command_executor.ts";
 import type { ReplicatedTable, TableKind } from "./replicated_table.ts";
 import {
   malformed,
@@ -37,9 +38,19 @@ export const VERSION_TABLE: TableKind = {
   make: () => new VersionTable(),
 };
 
+/** Whether the log has raised the version that far. A command's outcome may depend on this. */
+export function hasRaisedVersion(tables: Pick<Tables, "table">, version: number): boolean {
+  return ((tables.table(NAME) as VersionTable | undefined)?.raisedTo ?? 0) >= version;
+}
+
 /** Holds the cluster version. */
 export class VersionTable implements ReplicatedTable {
   #raisedTo: number | undefined;
+
+  /** The highest version in the log, if there is one. */
+  get raisedTo(): number | undefined {
+    return this.#raisedTo;
+  }
 
   /** Until it is first raised, members of the previous release may exist. */
   get current(): number {

@@ -119,8 +119,9 @@ export interface Queue<Body = Json, Input = NoInfer<Body>> {
     },
   ): Promise<JobPage>;
   /**
-   * Cancels a job and returns its state. A running job is signalled, and never retried. A workflow
-   * gets one `CANCELLED` error and may compensate, unless it is killed; its children are cancelled.
+   * Cancels a job and returns its state. A running job is signalled, and never retried. One with a
+   * step or wait runs again, gets one `CANCELLED` error and may compensate, unless it is killed. Its
+   * children are cancelled.
    */
   cancel(id: string, options?: { kill?: boolean }): Promise<JobState>;
   /** Makes dead (default) or delayed jobs ready now, and returns their number. */

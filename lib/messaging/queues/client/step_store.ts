@@ -6,6 +6,7 @@ import {
   NUMBERED_STEP,
   recordName,
   STEP_NAME_CHARACTERS,
+  STEPS_MARK,
 } from "../protocol/mod.ts";
 import { storable, Unstorable } from "./job_errors.ts";
 import { BLOCKED, type JobRun, type RunningJob } from "./job_run.ts";
@@ -81,7 +82,9 @@ export class StepStore {
 
   /** Adds a step to the checkpoint. Returns `false` if it needs a record instead. */
   saveValue(key: string, value: Json): Promise<boolean> {
-    return this.#save((saved) => storable("checkpoint", value, () => ({ ...saved, [key]: value })));
+    return this.#save((saved) =>
+      storable("checkpoint", value, () => ({ ...saved, [key]: value, [STEPS_MARK]: true }))
+    );
   }
 
   /** Changes the checkpoint, unless that is full. */
@@ -135,6 +138,7 @@ export class StepStore {
         return [step];
       });
       if (steps.length === 0) continue;
+      delete rest[STEPS_MARK];
       this.#job.checkpoint = rest;
       const move = () => this.#writer.move(steps, structuredClone(rest));
       this.#run.track(() => this.guard(move)).catch(() => {});

@@ -1,6 +1,7 @@
 import { type Clock, type Millis, onAbort } from "../../../base/core/mod.ts";
 import { BATCH_JOBS } from "../protocol/mod.ts";
 import type { Consumer, StoredQueue } from "../table/mod.ts";
+import { ConsumerHealth } from "./consumer_health.ts";
 
 /** What a consumer waits for. */
 export interface WantedJobs {
@@ -28,6 +29,8 @@ export class LongPolls {
   claimed = 0;
   /** Bulk requests in flight that name ready jobs. Meanwhile takes get none. */
   selections = 0;
+  /** Which of the takers fail their jobs. */
+  readonly health: ConsumerHealth;
   readonly #clock: Clock;
   readonly #queue: StoredQueue;
   /** In order of arrival. */
@@ -40,9 +43,14 @@ export class LongPolls {
   constructor(clock: Clock, queue: StoredQueue) {
     this.#clock = clock;
     this.#queue = queue;
-    this.stop = queue.onEnded.subscribe((serial) =>
+    this.health = new ConsumerHealth(clock, queue);
+    const unsubscribe = queue.onEnded.subscribe((serial) =>
       this.#watchers.get(serial)?.forEach((wake) => wake())
     );
+    this.stop = () => {
+      unsubscribe();
+      this.health.stop();
+    };
   }
 
   /** Waits until a take is worth proposing. If so, `wanted.max` has been added to `claimed`. */

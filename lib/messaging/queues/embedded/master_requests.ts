@@ -2,6 +2,7 @@ import { ClusterError, listing, type Millis, sleep, utf8Bytes } from "../../../b
 import { heldError } from "../../../cluster/state/mod.ts";
 import {
   checkPublication,
+  DEFAULT_QUEUE_OPTIONS,
   JOB_BATCH_BYTES,
   type JobInfo,
   MAX_QUEUES,
@@ -25,7 +26,7 @@ import {
 } from "../table/mod.ts";
 import { timetableOf } from "../timetable.ts";
 import { changeJobs } from "./bulk_requests.ts";
-import { cancel } from "./cancellation.ts";
+import { cancel, noticeSteps } from "./cancellation.ts";
 import { SMALL_BYTES } from "./history_space.ts";
 import { findJob, prepareLookups, withJobIds } from "./job_lookup.ts";
 import type { PollBounds } from "./long_polls.ts";
@@ -46,6 +47,9 @@ import { aliasesOfParked, record, rerun, spawn } from "./workflow_requests.ts";
 
 /** The part of a caller's time that a poll leaves for its reply. */
 const REPLY_MS = 500;
+
+/** How soon a poll that has left jobs to other consumers looks again. */
+const RECHECK_MS = 250;
 
 /** The operations that only read the table. */
 const VIEWS = [
@@ -119,15 +123,18 @@ export async function executeOnMaster(
         term.propose("complete", { ...then, jobs, done }, principal),
       );
     }
-    case "save":
+    case "save": {
       checkRoomForCheckpoint(term, request, principal);
-      return await proposeRequest(term, request, principal);
+      const reply = await proposeRequest(term, request, principal);
+      await noticeSteps(term, request.queue, request.token);
+      return reply;
+    }
     case "create":
     case "alter":
     case "pause":
     case "resume":
       if ("options" in request && request.options?.onePhase) await prepareOnePhase(term, request);
-      await proposeRequest(term, request, principal);
+      await proposeRequest(term, withDefaults(term, request), principal);
       return describeQueue(term, orThrow(catalog.queue(request.queue)));
     case "delete":
       if (request.force) await fenceQueue(term, request.queue, boundsOf(term, Infinity, caller));
@@ -269,6 +276,12 @@ function checkRoomForCheckpoint(
   if (growth > 0) term.space.checkRoom(growth);
 }
 
+/** Adds the default that the table lacks to a new queue. An existing one keeps its setting. */
+function withDefaults(term: MasterTerm, request: QueueRequest<PlainOp>): QueueRequest<PlainOp> {
+  if (request.op !== "create" || term.catalog.queues.has(request.queue)) return request;
+  return { ...request, options: { unique: DEFAULT_QUEUE_OPTIONS.unique, ...request.options } };
+}
+
 function proposeRequest(
   term: MasterTerm,
   { op, ...fields }: QueueRequest<PlainOp>,
@@ -342,12 +355,22 @@ async function take(
   const max = mayTake() ? request.max : 0;
   if (consumer !== undefined) term.oldConsumers[readsRecords ? "delete" : "add"](consumer);
   const polls = term.pollsOf(queue);
+  const { clock } = term.context.node.ports;
+  const { waitMs, signals } = boundsOf(term, settle.length > 0 ? 0 : request.waitMs, caller);
+  const waitUntil = clock.now() + waitMs;
+  const mayWait = () => clock.now() < waitUntil && !signals.some((signal) => signal?.aborted);
+  const pause = (ms: Millis) =>
+    sleep(clock, Math.max(0, Math.min(ms, waitUntil - clock.now())), ...signals);
+  // A take that repeats a lost reply, or that names its job, has no choice of jobs.
+  const isSteered = cursor === consumer?.cursor && job === undefined;
+  if (isSteered) polls.health.arrived(consumer);
+  while (isSteered && polls.health.restMs(consumer) > 0 && mayWait()) {
+    await pause(Math.min(polls.health.restMs(consumer), RECHECK_MS));
+  }
   if (settle.length > 0 || consumer === undefined || job !== undefined) polls.claimed += max;
   else {
-    const bounds = boundsOf(term, request.waitMs, caller);
-    if (max === 0) {
-      await sleep(term.context.node.ports.clock, Math.max(0, bounds.waitMs), ...bounds.signals);
-    }
+    if (max === 0) await pause(waitMs);
+    const bounds = { waitMs: waitUntil - clock.now(), signals };
     if (
       max === 0 ||
       !await polls.jobs({ consumer, cursor, max, readsRecords }, clocks.stamp().now, bounds)
@@ -358,12 +381,15 @@ async function take(
   }
   try {
     // The right may have been revoked during the wait.
-    const isAllowed = mayTake();
+    const allowed = mayTake() && (polls.selections === 0 || job !== undefined) ? max : 0;
+    const share = isSteered
+      ? polls.health.share(consumer, allowed, settle, clocks.stamp().now)
+      : { max: allowed };
     const fields = {
       queue: request.queue,
       consumer: request.consumer,
       cursor,
-      max: isAllowed && (polls.selections === 0 || job !== undefined) ? max : 0,
+      ...share,
       settle,
       ...aliasesOfParked(catalog, request, caller.principal),
       ...readsRecords && { workflows: true },
@@ -374,16 +400,24 @@ async function take(
       refused: Refusals;
     };
     term.check();
-    return {
-      jobs: deliveriesOf(catalog, queue, taken),
-      cursor: taken.cursor,
-      runTimeoutMs: queue.record.options.runTimeoutMs,
-      refused: taken.refused,
-    };
+    const isHeldBack = (share.avoid !== undefined || share.max < allowed) &&
+      taken.cursor === cursor;
+    if (!isHeldBack || !mayWait()) {
+      return {
+        jobs: deliveriesOf(catalog, queue, taken),
+        cursor: taken.cursor,
+        runTimeoutMs: queue.record.options.runTimeoutMs,
+        refused: taken.refused,
+      };
+    }
   } finally {
     polls.claimed -= max;
     polls.wake(clocks.stamp().now);
   }
+  // The jobs that it has left to others would wake it again at once.
+  await pause(RECHECK_MS);
+  if (!mayWait()) return { jobs: [], cursor, runTimeoutMs, refused: {} };
+  return await take(term, { ...request, waitMs: waitUntil - clock.now() }, caller);
 }
 
 async function heartbeat(

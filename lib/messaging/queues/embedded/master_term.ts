@@ -6,6 +6,7 @@ import type { AgreedTable, Hold, MasterLog } from "../../../cluster/state/mod.ts
 import {
   type Catalog,
   type Consumer,
+  type Hold as HeldDelivery,
   QUEUE_TABLE,
   type QueueCommands,
   type QueueTable,
@@ -57,6 +58,8 @@ export class MasterTerm {
   readonly space: HistorySpace;
   /** The consumers whose last take said that they cannot read records. */
   readonly oldConsumers: WeakSet<Consumer> = new WeakSet();
+  /** The deliveries that were killed before their first step, which the table does not record. */
+  readonly killed: WeakSet<HeldDelivery> = new WeakSet();
   /** What the commands in flight will add. */
   readonly admission: Admission;
   /** The producers' ids that the table has not indexed. */

@@ -21,6 +21,7 @@
  * | commands that time makes due                 | `housekeeping.ts`                    |
  * | one-phase jobs in doubt                      | `one_phase.ts`                       |
  * | the consumers' leases                        | `consumer_leases.ts`                 |
+ * | consumers that fail their jobs               | `consumer_health.ts`                 |
  * | the median of the voters' clocks             | `cluster_time.ts`, `voter_clocks.ts` |
  *
  * @module
@@ -28,6 +29,7 @@
 export { EmbeddedQueues } from "./embedded_queues.ts";
 export type { EngineContext, MasterTerm } from "./master_term.ts";
 export type * from "./admission.ts";
+export type * from "./consumer_health.ts";
 export type * from "./consumer_leases.ts";
 export type * from "./history_space.ts";
 export type * from "./long_polls.ts";

@@ -202,10 +202,14 @@ export function deliveriesOf(catalog: Catalog, queue: StoredQueue, { jobs }: Tak
       const isFinal = replies === "first-failure" || (replies === "last-failure" && isLast);
       delivery.replies = isFinal ? "all" : "success";
     }
-    if (hasRecords(current) || queue.keepsHistory(current)) {
+    if (hasRecords(current) || queue.keepsHistory(current) || flow?.isCancelled) {
       // The take has left no room in the reply for outcomes that arrived since.
       const bytes = Math.min(job.flow?.recordBytes ?? 0, DELIVERED_RECORD_BYTES);
-      delivery.workflow = (flow?.records ?? 0) > DELIVERED_RECORDS
+      // A library may take an empty last page for a job that needs no replay.
+      const isFetched = hasRecords(current)
+        ? (flow?.records ?? 0) > DELIVERED_RECORDS
+        : flow?.isCancelled;
+      delivery.workflow = isFetched
         ? { records: [], next: 0 }
         : stepPage(catalog, current, 0, bytes, 0);
       if (flow?.isCancelled && !hold.isCancelled) delivery.workflow.cancelled = true;

@@ -23,6 +23,7 @@ import {
   logJobs,
   type QueueCommands,
 } from "../table/mod.ts";
+import { noticeSteps } from "./cancellation.ts";
 import { SMALL_BYTES } from "./history_space.ts";
 import { findJob, withJobIds } from "./job_lookup.ts";
 import type { MasterTerm } from "./master_term.ts";
@@ -72,6 +73,7 @@ export async function record(
   const refused = Object.fromEntries(refusals);
   if (writes.length === 0) return { refused };
   const reply = await term.propose("record", { queue, writes }, principal) as QueueReply<"record">;
+  await Promise.all(writes.flatMap(({ token }) => noticeSteps(term, queue, token) ?? []));
   return { refused: { ...reply.refused, ...refused } };
 }
 

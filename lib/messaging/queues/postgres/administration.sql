@@ -296,7 +296,7 @@ begin
     parked = _parked, parked_at = _j.at, parent_id = _given->>'parent'
   where job = _j.id;
   update jobs set bytes = bytes + (select coalesce(sum(bytes), 0) from entries where job = _j.id),
-    priority = priority | 16 * (_given->'records' > '0')::int,
+    priority = priority | 16 * (_given->'records' > '0' or (_given->'isCancelled')::boolean)::int,
     at = case when _parked = '{}' then at else shelf() + (_given->'wakeAt')::bigint end
   where id = _j.id;
 end $$;

@@ -102,7 +102,9 @@ declare
   _growth int := 0;
   _f flows;
 begin
-  if _j.priority & 16 > 0 then select * into _f from flows where job = _j.id; end if;
+  if _j.priority & 16 > 0 or _j.cancelled then select * into _f from flows where job = _j.id; end if;
+  -- Its first step has finished after it was cancelled.
+  if _j.cancelled and (_f.cancelled or _f.killed) is not true and has_steps(_j) then _f := promote(_j, false); end if;
   if _j.delivery > 0 and (_action = 'park' or keeps_history(_q, _f.is_workflow)) then
     _growth := add_attempt(_j.id,
       attempt_text(_j.at, _action, _c.name, (select member from takers where consumer = _c.id), _how->>'error'));
@@ -152,7 +154,8 @@ begin
     state = case when _j.reason is not null then 'dead'::job_state when _delay > 0 then 'delayed' else 'ready' end,
     at = now_ms() + _delay, expires_at = case when _j.reason is null then expires_at end,
     failures = _j.failures, crashes = _j.crashes, losses = _j.losses, suspect = _j.suspect, reason = _j.reason,
-    bytes = _j.bytes, cancelled = false, error = _j.error, consumer = null, delivery = null, saved = null, progress = null
+    bytes = _j.bytes, cancelled = false, error = _j.error, consumer = null, saved = null, progress = null,
+    delivery = case when _counter in ('failures', 'crashes') and _j.reason is null and has_healthy_peer(_c) then _c.id end
   where id = _j.id;
 end $$;
 
@@ -173,6 +176,8 @@ declare
   _member text;
   _error jsonb;
   _errors jsonb := '{}';
+  _has_success boolean;
+  _failures int := 0;
 begin
   if _done <> '{}' then
     perform unpack_held(_c, _done[1], _done[cardinality(_done)], case when _results = '{}' then _done end);
@@ -219,6 +224,7 @@ begin
       from (select id, generate_series(delivery, delivery + span - 1) as delivery from finished) expanded;
     end if;
   end if;
+  _has_success := _settled <> '{}';
   for _how in select jsonb_array_elements(_s->'others') loop
     perform unpack_held(_c, (_how->'delivery')::bigint, (_how->'delivery')::bigint);
     select * into _j from jobs where consumer = _c.id and delivery = (_how->'delivery')::bigint for update;
@@ -233,7 +239,12 @@ begin
     perform give_back(_q, _c, _j, _how);
     _settled := _settled || _j.delivery;
     _ids := _ids || _j.id;
+    _has_success := _has_success or _how->>'action' = 'park';
+    _failures := _failures + (_how->>'action' in ('fail', 'crash', 'dead'))::int;
   end loop;
+  update consumer_health set failures = case when _has_success then 0 else least(failures + _failures, 1000) end,
+    rests_since = _now
+  where consumer = _c.id and (_failures > 0 or (_has_success and failures > 0));
   update consumers set held = held - cardinality(_settled),
     suspect = case when suspect = any(_ids) then null else suspect end
   where id = _c.id;
@@ -256,6 +267,7 @@ begin
     perform give_back(_q, _c, _j, jsonb_build_object('action', case when _j.delivery = 0 then 'release' else _action end));
   end loop;
   delete from takers where consumer = _c.id;
+  delete from consumer_health where consumer = _c.id;
   delete from consumers where id = _c.id;
 end $$;
 
@@ -266,21 +278,23 @@ begin
   return '{}';
 end $$;
 
--- Locks ready jobs in a range of ranks, in order and only as they are fetched.
-create function open_line(_queue int, _from bigint, _end bigint, _with_packed boolean, _limit bigint) returns refcursor
+-- Locks ready jobs in a range of ranks, in order and only as they are fetched. See avoids() for the rest.
+drop function if exists open_line(int, bigint, bigint, boolean, bigint);
+create function open_line(_queue int, _from bigint, _end bigint, _with_packed boolean, _limit bigint,
+  _taker bigint = null, _since bigint = null, _last int = null) returns refcursor
 language plpgsql as $$
 declare _line refcursor;
 begin
   open _line no scroll for select ctid, id, span, bytes, suspect, expires_at, 9 - (priority & 15) as band, place from jobs
   where queue = _queue and state = 'ready' and line_rank(blocked, priority, place) between _from and _end - 1
-    and (span = 1 or _with_packed)
+    and (span = 1 or _with_packed) and not avoids(_taker, _since, _last, delivery, failures, at)
   order by line_rank(blocked, priority, place) limit _limit for update skip locked;
   return _line;
 end $$;
 
 -- Assigns up to _max jobs to a consumer, within the queue's limits. It merges three lines: plain jobs,
 -- those with records, and the groups. _is_drained means that no other consumer would get a job now;
--- _refill_at is when the rate limit allows more.
+-- _refill_at is when the rate limit, or the consumer's rest, allows more.
 drop function if exists assign_jobs(queues, consumers, int);
 create function assign_jobs(_q queues, _c consumers, _max int, _reads_records boolean = false, _has_groups boolean = false,
   out _is_drained boolean, out _refill_at bigint)
@@ -306,6 +320,9 @@ declare
   _first bigint;
   _ungrouped_turn bigint;
   _skips int := 0;
+  _h consumer_health := limiting_health(_c);
+  _since bigint := case when _h.consumer is not null then _now - 2000 end;
+  _last int;
 begin
   _is_drained := true;
   if _q.paused then return; end if;
@@ -328,11 +345,17 @@ begin
     if _q.options->>'concurrency' is not null then
       select least(_allowed, (_q.options->'concurrency')::int - sum(running)) into _allowed from counters where queue = _q.id;
     end if;
+    if _h.failures >= 3 then
+      _refill_at := _h.rests_since + least(50 * 2 ^ (_h.failures - 3), 10000);
+      if _now < _refill_at then return; end if;
+      select null, least(_max, 1), _now - (_q.options->'runTimeoutMs')::bigint, greatest(1, (_q.options->'attempts')::int - 1)
+      into _refill_at, _max, _since, _last;
+    end if;
     _max := least(_max, 1000 - _c.held);
     _allowed := greatest(0, least(_max, _allowed));
-    _end := single_rows_end(_q.id, _allowed::int);
-    _plain_line := open_line(_q.id, 0, coalesce(_end, 10::bigint << 56), _end is null, _allowed);
-    if _reads_records then _recorded_line := open_line(_q.id, -16::bigint << 56, 0, false, _allowed); end if;
+    _end := single_rows_end(_q.id, _allowed::int, _c.id, _since, _last);
+    _plain_line := open_line(_q.id, 0, coalesce(_end, 10::bigint << 56), _end is null, _allowed, _c.id, _since, _last);
+    if _reads_records then _recorded_line := open_line(_q.id, -16::bigint << 56, 0, false, _allowed, _c.id, _since, _last); end if;
     if _has_groups then _ungrouped_turn := coalesce((select turn from groups where name = '' and queue = _q.id), 0); end if;
     while _count < _allowed and _skips < 1000 loop
       if _source is null or _source = 'plain' then fetch _plain_line into _plain; end if;
@@ -351,7 +374,8 @@ begin
           _source := 'group';
           _first := (first_in_slot(_turn)).job;
           select ctid, id, span, bytes, suspect, expires_at, 9 - (priority & 15) as band, place into _next from jobs
-          where id = _first and slot_of(state, blocked, priority) = _turn.slot for update skip locked;
+          where id = _first and slot_of(state, blocked, priority) = _turn.slot
+            and not avoids(_c.id, _since, _last, delivery, failures, at) for update skip locked;
           if not found or _next.expires_at <= _now then
             perform pass_over(_turn);
             _skips := _skips + 1;
@@ -369,7 +393,8 @@ begin
         perform unpack(_next.id || array(select id from jobs where queue = _q.id and state = 'ready' and span > 1
           and line_rank(false, priority, place) > line_rank(false, 9 - _next.band, _next.place)
           order by line_rank(false, priority, place) limit case when _allowed < 32 then 8 else 0 end));
-        _plain_line := open_line(_q.id, line_rank(false, 9 - _next.band, _next.place), 10::bigint << 56, true, _allowed);
+        _plain_line := open_line(_q.id, line_rank(false, 9 - _next.band, _next.place), 10::bigint << 56, true, _allowed,
+          _c.id, _since, _last);
         continue;
       end if;
       -- Outcomes are stored beyond the limit, since nobody could be refused.
@@ -399,7 +424,7 @@ begin
     if _ungrouped_turn > 0 and _count > 0 then
       insert into groups values (_q.id, '', _ungrouped_turn) on conflict (name, queue) do update set turn = _ungrouped_turn;
     end if;
-    _is_drained := _count < _max and _bytes <= 524288 and _c.suspect is null;
+    _is_drained := _count < _max and _bytes <= 524288 and _c.suspect is null and _since is null;
     if _c.suspect is null then
       if _rows = '{}' then return; end if;
     elsif _c.held = 0 and _rows = '{}' then
@@ -414,6 +439,7 @@ begin
   update consumers set last_delivery = last_delivery + _count, held = _c.held + _count, suspect = _c.suspect,
     alone = case when _count = 0 then alone when _c.held + _count = 1 then last_delivery + 1 end
   where id = _c.id;
+  if _last is not null then update consumer_health set rests_since = _now where consumer = _c.id; end if;
   if _period is not null and _count > 0 then
     insert into starts values (_q.id, _now * 64 / _period, _now, _count)
     on conflict (queue, bucket) do update set at = greatest(starts.at, _now), jobs = starts.jobs + _count;

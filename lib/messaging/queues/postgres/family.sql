@@ -114,8 +114,22 @@ begin
   return _j;
 end $$;
 
--- Cancels a locked job that has not finished. A workflow that is neither killed nor dead runs again,
--- and so does a job with a step that has failed and not succeeded since: it may be undoing earlier ones.
+-- Whether a job has a step, in its records or its checkpoint. The mark is STEPS_MARK of step_names.ts.
+create function has_steps(_j jobs) returns boolean language sql immutable as $$
+  select _j.priority & 16 > 0 or (strpos(_j.checkpoint, '"muster.step:muster.steps#0":true') > 0) is true
+$$;
+
+-- Makes a locked job a cancelled workflow. From now on it goes only to consumers that read records.
+create function promote(_j jobs, _is_killed boolean) returns flows language plpgsql as $$
+declare _f flows := flow_of(_j);
+begin
+  update flows set is_workflow = true, cancelled = true, killed = _is_killed where job = _j.id returning * into _f;
+  if _j.priority & 16 = 0 then update jobs set priority = priority | 16 where id = _j.id; end if;
+  return _f;
+end $$;
+
+-- Cancels a locked job that has not finished. One that has a step or wait, and is neither killed nor
+-- dead, runs again to compensate.
 create function cancel_locked(_q queues, _j jobs, _kill boolean, out children int) language plpgsql as $$
 declare
   _f flows;
@@ -124,19 +138,19 @@ declare
 begin
   children := 0;
   select * into _f from flows where job = _j.id;
-  if _f.is_workflow or (_f.records > 0 and not _kill and _j.state <> 'dead'
-    and exists (select from entries where job = _j.id and kind = 'record' and name is not null
-      group by name having max(n) = max(n) filter (where role = 'failure')))
-  then
+  if _f.is_workflow or (has_steps(_j) and _j.state <> 'dead') then
     _ends := _kill or _j.state = 'dead';
-    if _f.cancelled and not _ends then return; end if;
-    update flows set is_workflow = true, cancelled = true, killed = _ends where job = _j.id;
+    if (_f.cancelled or _f.killed) and not _ends then return; end if;
+    perform promote(_j, _ends);
     with sent as (
       insert into notices (job, queue, kill) select job, (select queue from jobs where id = job), _kill
       from flows where parent = _j.id and outcome is not null returning queue
     )
     select count(*), array_agg(distinct queue) into children, _queues from sent;
     perform pg_notify('muster', name) from queues where id = any(_queues) and id <> _q.id;
+  elsif _kill and _j.state = 'running' then
+    -- Its first step may yet finish.
+    insert into flows (job, killed) values (_j.id, true) on conflict (job) do update set killed = true;
   end if;
   if _j.state = 'running' and _j.delivery > 0 then
     update jobs set cancelled = true where id = _j.id;

@@ -194,10 +194,11 @@ begin
 end $$;
 
 -- The fields of a delivery's "workflow". A job with many records comes without any, so that a worker
--- reads only the new ones.
+-- reads only the new ones. So does a cancelled job that has none: a library may take an empty last page
+-- for a job that needs no replay.
 create function first_page(_job bigint) returns text language plpgsql as $$
 begin
-  if (select records from flows where job = _job) > 128 then return '"records":[],"next":0'; end if;
+  if (select records not between 1 and 128 from flows where job = _job) then return '"records":[],"next":0'; end if;
   return step_page(_job, 0, 65536, 0);
 end $$;
 

@@ -45,6 +45,7 @@ begin
   if found then return true; end if;
   delete from shelf_counters where queue = _queue;
   delete from takers where consumer = any(array(select id from consumers where queue = _queue));
+  delete from consumer_health where consumer = any(array(select id from consumers where queue = _queue));
   delete from arrivals where queue = _queue;
   delete from consumers where queue = _queue;
   delete from starts where queue = _queue;

@@ -51,7 +51,9 @@ end $$;
 -- Returns the rank before which a take of _count jobs finds single rows, or null if it needs packed
 -- ones and now has the lock for them. Skipping a locked packed row would overtake those of its jobs
 -- that the other take leaves.
-create function single_rows_end(_queue int, _count int) returns bigint language plpgsql as $$
+drop function if exists single_rows_end(int, int);
+create function single_rows_end(_queue int, _count int, _taker bigint = null, _since bigint = null, _last int = null)
+returns bigint language plpgsql as $$
 declare
   _end bigint := (select line_rank(false, priority, place) from jobs
     where queue = _queue and state = 'ready' and span > 1 order by 1 limit 1);
@@ -59,6 +61,7 @@ begin
   if _end is null then return 10::bigint << 56; end if;
   if _count = (select count(*) from (
     select from jobs where queue = _queue and state = 'ready' and line_rank(blocked, priority, place) between 0 and _end - 1 and span = 1
+      and not avoids(_taker, _since, _last, delivery, failures, at)
     order by line_rank(blocked, priority, place) limit _count for update skip locked
   ) locked) then return _end; end if;
   perform pg_advisory_xact_lock(1836413814, _queue);

@@ -6,6 +6,7 @@ import counters from "./counters.sql" with { type: "text" };
 import dispatch from "./dispatch.sql" with { type: "text" };
 import family from "./family.sql" with { type: "text" };
 import groups from "./groups.sql" with { type: "text" };
+import health from "./health.sql" with { type: "text" };
 import journal from "./journal.sql" with { type: "text" };
 import lookups from "./lookups.sql" with { type: "text" };
 import maintenance from "./maintenance.sql" with { type: "text" };
@@ -26,7 +27,7 @@ const WORKFLOWS_VERSION = 2;
  * To change a function's signature, first drop the old one with `if exists`, and give new
  * parameters defaults: a call in flight still runs the old callers.
  */
-const REVISION = 4;
+const REVISION = 5;
 
 const FUNCTIONS = [
   lookups,
@@ -37,6 +38,7 @@ const FUNCTIONS = [
   waiting,
   family,
   groups,
+  health,
   consuming,
   administration,
   schedules,
@@ -75,6 +77,12 @@ if to_regclass('muster.unindexed_jobs') is null then
   create table unindexed_jobs (below bigint primary key);
   if not _is_new then insert into unindexed_jobs values (nextval('serials')); end if;
 end if;
+if to_regclass('muster.consumer_health') is null then
+  -- See health.sql. "failures" counts those since the last success.
+  create table consumer_health (
+    consumer bigint primary key, took_at bigint not null, failures int not null default 0, rests_since bigint
+  ) with (fillfactor = 30);
+end if;
 if ${HAS_REVISION} then _revision := revision(); end if;
 if _revision < ${REVISION} and (select version from meta) <= ${WORKFLOWS_VERSION} then execute $functions$
 ${FUNCTIONS}
@@ -93,7 +101,7 @@ for _role in select grantee::regrole from pg_proc, aclexplode(proacl)
 loop
   execute format('grant execute on all routines in schema muster to %s', _role);
   if has_table_privilege(_role::regrole, 'jobs', 'update') then
-    execute format('grant select, insert, update, delete on ${WORKFLOW_TABLES}, unindexed_jobs to %s', _role);
+    execute format('grant select, insert, update, delete on ${WORKFLOW_TABLES}, unindexed_jobs, consumer_health to %s', _role);
   end if;
 end loop;
 end if;

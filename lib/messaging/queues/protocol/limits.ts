@@ -78,3 +78,13 @@ export const DEFAULT_HISTORY_BYTES = 1_073_741_824;
 export const JOBS_IN_DOUBT = 256;
 /** Milliseconds for which a database remembers a one-phase job: the age of a usable backup. */
 export const JOB_MARKER_MS = 604_800_000;
+/** Failures in a row after which a consumer yields to healthy ones: fewer are often chance. */
+export const FAILING_STREAK = 3;
+/** Milliseconds between such a consumer's jobs. They double with each further failure. */
+export const REST_MS = 50;
+/** Milliseconds of its longest rest, and so until it gets its share back once it has healed. */
+export const MAX_REST_MS = 10_000;
+/** Milliseconds for which a due retry is left to other consumers: an idle one polls sooner. */
+export const RETRY_ELSEWHERE_MS = 2_000;
+/** Milliseconds after its last take for which an idle consumer counts: longer than any poll. */
+export const ACTIVE_CONSUMER_MS = 30_000;

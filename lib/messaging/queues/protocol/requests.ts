@@ -32,7 +32,7 @@ export const DEFAULT_QUEUE_OPTIONS: Readonly<QueueOptions> = {
   runTimeoutMs: 600_000,
   leaseMs: 10_000,
   dedupWindowMs: 300_000,
-  unique: false,
+  unique: true,
   keepResultsMs: 3_600_000,
   keepResultsBytes: 2 ** 24,
   concurrency: null,

@@ -102,12 +102,15 @@ export class Catalog implements QueueContext {
   readonly family: Family = new Family(this);
   /** Whether the cluster has passed `WORKFLOWS_GATE`. */
   readonly hasWorkflows: () => boolean;
+  /** Whether the log has raised the cluster version that far. */
+  readonly hasVersion: (version: number) => boolean;
 
   /** An empty catalog. */
-  constructor(blobs: Blobs, hasWorkflows: () => boolean) {
+  constructor(blobs: Blobs, hasWorkflows: () => boolean, hasVersion: (version: number) => boolean) {
     this.blobs = blobs;
     this.journal = new Journal(blobs);
     this.hasWorkflows = hasWorkflows;
+    this.hasVersion = hasVersion;
   }
 
   /** Whether a `tick` without a queue has jobs to delete or cancel. */
@@ -292,7 +295,7 @@ export class Catalog implements QueueContext {
       const { id } = job;
       const digest = id === undefined ? undefined : digestOf(id, this.record.salt);
       const known = digest &&
-        (this.#holderOfId(queue, digest, job, stamp) ?? demand.ids.get(id as string));
+        (this.#holderOfId(queue, digest, job, stamp, settlements) ?? demand.ids.get(id as string));
       if (known !== undefined && parent !== 0) {
         return bad(
           `A child must not be a duplicate, but "${id}" is the id of job ${this.idOf(known)}`,
@@ -321,9 +324,15 @@ export class Catalog implements QueueContext {
     digest: Digest,
     { reuseId }: LoggedJob,
     stamp: Stamp,
+    ending: ReadonlyMap<Hold | undefined, unknown>,
   ): number | undefined {
     const serial = queue.ids.find(digest, expiryTime(stamp));
-    if (serial === undefined || reuseId !== true) return serial;
+    if (serial === undefined) return undefined;
+    // A job that ends in this command hands its id to its successor, once its window has passed.
+    if (ending.has(queue.deliveries.holds.get(serial)) && this.hasVersion(9)) {
+      if ((queue.ids.rows.get(...digest)?.[3] ?? 0) <= expiryTime(stamp)) return undefined;
+    }
+    if (reuseId !== true) return serial;
     const state = queue.jobs.get(serial)?.state;
     if (state !== undefined) return state === "cancelled" ? undefined : serial;
     if (queue.freedIds.find(digest, -Infinity) === serial) return undefined;

@@ -136,6 +136,14 @@ export interface Aliases {
   aliases?: readonly (readonly [serial: number, id: string])[];
 }
 
+/** The jobs that a take leaves to other consumers. It is ignored before cluster version 9. */
+export interface Avoided {
+  /** Those that it passes over. */
+  readonly serials: readonly number[];
+  /** Also those whose last retry has been due for less than the run timeout. */
+  readonly lastAttempts: boolean;
+}
+
 /** The arguments of each command. Its type in the log is `queues-NAME`. */
 export type QueueCommands = { [Op in PlainOp]: Arguments<Op> } & {
   put: { queue: string; jobs: LoggedJob[]; requestId?: string | undefined };
@@ -147,7 +155,7 @@ export type QueueCommands = { [Op in PlainOp]: Arguments<Op> } & {
   move: Selection & { to: string };
   purge: Selection;
   complete: JobChanges & KeyChanges;
-  take: Arguments<"take"> & Aliases;
+  take: Arguments<"take"> & Aliases & { avoid?: Avoided };
   settle: Arguments<"settle"> & Aliases;
   spawn: Omit<Arguments<"spawn">, "jobs"> & Aliases & { jobs: LoggedJob[] };
   /** Applies only if the job's steps still have this `basis`. */

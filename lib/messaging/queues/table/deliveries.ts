@@ -1,4 +1,4 @@
-import type { Json, Millis } from "../../../base/core/mod.ts";
+import { type Json, type Millis, Signal } from "../../../base/core/mod.ts";
 import { CommandError } from "../../../cluster/state/store/mod.ts";
 import {
   BATCH_JOBS,
@@ -112,6 +112,8 @@ export class Deliveries {
   readonly inDoubt: Map<number, Hold> = new Map();
   /** Recent starts, for the rate limit. */
   readonly starts: RateWindow = new RateWindow();
+  /** A delivery is ending. Listeners run mid-command, and only take note. */
+  readonly onSettled: Signal<[hold: Hold, action: Ending["action"]]> = new Signal();
   /** The suspects that wait for a consumer with no other job. */
   readonly #reserved = new Set<Hold>();
   readonly #queue: QueueState;
@@ -192,6 +194,8 @@ export class Deliveries {
       jobs.push(this.#deliver(consumer, suspect, command));
     }
     const limit = Math.min(max, this.allowance(now));
+    const isAvoided = this.#avoidance(command);
+    const avoided: JobRecord[] = [];
     for (let bytes = 0, skips = 0; jobs.length < limit && this.accepts(consumer);) {
       const job = only === undefined ? queue.jobs.next(workflows) : this.#runnable(only, workflows);
       if (job === undefined || (job.expiresAt !== 0 && job.expiresAt <= expiryTime(command))) break;
@@ -199,13 +203,29 @@ export class Deliveries {
         if (++skips === BATCH_JOBS) break;
         continue;
       }
+      if (isAvoided?.(job)) {
+        // It is out of line only during this command.
+        queue.jobs.update(job, () => job.state = "delayed");
+        if (avoided.push(job) === BATCH_JOBS) break;
+        continue;
+      }
       bytes += sizeOf(job);
       if (bytes > JOB_BATCH_BYTES && jobs.length > 0) break;
       const delivered = this.#deliver(consumer, job, command);
       if (delivered.hold.number !== RESERVED) jobs.push(delivered);
     }
+    for (const job of avoided) queue.requeue(job, job.at);
     this.starts.record(queue.record.options.rate, jobs.length, now);
     return { jobs, cursor: consumer.cursor };
+  }
+
+  #avoidance({ avoid, now }: Stamped<"take">): ((job: JobRecord) => boolean) | undefined {
+    const { context, record: { options: { attempts, runTimeoutMs } } } = this.#queue;
+    if (avoid === undefined || !context.hasVersion(9)) return undefined;
+    const serials = new Set(avoid.serials);
+    const lastAttempt = avoid.lastAttempts ? Math.max(1, attempts - 1) : Infinity;
+    return ({ serial, history, at }) =>
+      serials.has(serial) || ((history?.failures ?? 0) >= lastAttempt && now < at + runTimeoutMs);
   }
 
   #runnable(serial: number, readsRecords: boolean): JobRecord | undefined {
@@ -229,6 +249,7 @@ export class Deliveries {
 
   /** Ends a delivery. */
   settle(hold: Hold, how: Ending, stamp: Stamp): void {
+    this.onSettled.emit(hold, how.action);
     const job = this.#detach(hold);
     if (hold.resource === undefined || how.action === "done" || how.action === "park") {
       return this.#end(job, hold, how, stamp);

@@ -207,7 +207,8 @@ function create(catalog: Catalog, command: Stamped<"create">): object {
     );
   }
   if (catalog.queues.size >= MAX_QUEUES) return bad(`There are ${MAX_QUEUES} queues already`);
-  const options = { ...DEFAULT_QUEUE_OPTIONS, ...given };
+  // Every replica must give an entry the same meaning, so the master adds the default of `unique`.
+  const options = { ...DEFAULT_QUEUE_OPTIONS, unique: false, ...given };
   const refusal = checkOptions(options);
   if (refusal !== undefined) return refusal;
   const totals = { put: 0, done: 0, failures: 0, crashes: 0, losses: 0, cancelled: 0 };

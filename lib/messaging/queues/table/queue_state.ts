@@ -48,6 +48,8 @@ export interface QueueContext {
   readonly record: { readonly salt: number; readonly time: Millis };
   /** Whether the cluster has passed `WORKFLOWS_GATE`. */
   hasWorkflows(): boolean;
+  /** Whether the log has raised the cluster version that far. */
+  hasVersion(version: number): boolean;
 }
 
 /** A queue's definition and counters, as a snapshot holds them. */

@@ -6,6 +6,7 @@ import {
   type CommandRule,
   epochOf,
   featureGate,
+  hasRaisedVersion,
   type ReplicatedTable,
   type SnapshotSection,
   type TableKind,
@@ -56,7 +57,11 @@ export class QueueTable implements ReplicatedTable {
   /** An empty table. */
   constructor(tables: Tables) {
     this.#tables = tables;
-    this.catalog = new Catalog(tables.blobs, () => tables.used.has(WORKFLOWS_GATE.name));
+    this.catalog = new Catalog(
+      tables.blobs,
+      () => tables.used.has(WORKFLOWS_GATE.name),
+      (version) => hasRaisedVersion(tables, version),
+    );
     this.#loader = new CatalogLoader(this.catalog);
   }
 

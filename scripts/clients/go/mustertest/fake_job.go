@@ -420,9 +420,6 @@ func (j *fakeJob) begin(wait record) (int, error) {
 
 func (j *fakeJob) cancel() {
 	j.cancelled = true
-	if !j.has("sleep") && !j.has("backoff") && !j.has("wait") && !j.has("children") {
-		j.finish("cancelled")
-	}
 	for index := range j.children {
 		j.endChild(index, muster.StepRecord{State: "cancelled", Late: true})
 	}

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import math
 import re
+from decimal import Decimal
 from typing import Any, Dict
 
 from ._errors import ClusterError
@@ -16,6 +17,8 @@ MESSAGE_BYTES = 1_048_576
 MESSAGE_DEPTH = 64
 
 _NEEDS_CHECK = re.compile(r"\d{16}|__proto__")
+_INDEX = re.compile(r"0|[1-9][0-9]{0,9}")
+_NO_INDEX = 2**32 - 1
 
 
 def _dump_model(value: Any) -> Any:
@@ -31,8 +34,28 @@ _ENCODER = json.JSONEncoder(
 
 
 def json_copy(value: Any) -> Any:
-    """Returns a value as it would arrive."""
-    return json.loads(json.dumps(value, default=_dump_model))
+    """Returns a value as it would come back from a node, which holds it as JavaScript does."""
+    return json.loads(
+        json.dumps(value, default=_dump_model),
+        parse_float=_stored_number,
+        parse_int=lambda text: int(text) if len(text) < 16 else _stored_number(text),
+        object_pairs_hook=_stored_object,
+    )
+
+
+def _stored_number(text: str) -> int | float:
+    """A node prints a whole number below 1e21 as its shortest digits, padded with zeros."""
+    number = float(text)
+    return int(Decimal(repr(number))) if number.is_integer() and abs(number) < 1e21 else number
+
+
+def _stored_object(pairs: list[tuple[str, Any]]) -> Message:
+    """Keys that could index an array come first, in ascending order."""
+
+    def rank(pair: tuple[str, Any]) -> int:
+        return min(int(pair[0]), _NO_INDEX) if _INDEX.fullmatch(pair[0]) else _NO_INDEX
+
+    return dict(sorted(pairs, key=rank))
 
 
 def encode(message: Message) -> bytes:

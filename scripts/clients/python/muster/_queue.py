@@ -216,7 +216,7 @@ class Queue:
     def cancel(self, id: str, *, kill: bool = False) -> str:
         """Cancels a job and returns its state. A running job is signalled, and never retried.
 
-        A workflow gets one CANCELLED error and may compensate, unless it is killed.
+        One with a step or wait runs again and gets one CANCELLED error, unless it is killed.
         """
         return str(self._ask("cancel", id=id, kill=kill or None)["state"])
 

@@ -7,7 +7,7 @@ from contextlib import suppress
 from types import SimpleNamespace
 from typing import Any
 
-from ._codec import Message
+from ._codec import Message, json_copy
 from ._errors import ERROR_CHARACTERS
 from ._step_records import StepError, clip, job_error_text, step_error_fields
 
@@ -62,6 +62,7 @@ def save_error(error: Exception, is_exact: bool) -> Message:
 
 def restore_error(saved: Message) -> BaseException:
     """Returns an instance of the saved class if there is one, or else a `StepError`."""
+    saved = {**saved, **json.loads(saved.get("exact", "{}"))}
     fields = {"message": saved["message"], **saved.get("fields", {})}
     if "code" in saved:
         fields["code"] = saved["code"]
@@ -114,6 +115,9 @@ def _error_details(error: BaseException, causes: int, has_all: bool, is_exact: b
         args = [*_scalars({str(at): arg for at, arg in enumerate(error.args)}).values()]
         name = f"{type(error).__module__}.{type(error).__qualname__}"
         details["python"] = {"class": name, "args": args if has_all else args[:1]}
+        # The first run gets the original: the copy must keep 20.0, all digits, and the keys' order.
+        if (text := json.dumps(details)) != json.dumps(stored := json_copy(details)):
+            details = {**stored, "exact": text}
     if causes > 0 and isinstance(cause := error.__cause__, Exception):
         brief = step_error_fields(cause, ERROR_FIELD_CHARACTERS)
         details["cause"] = {**brief, **_error_details(cause, causes - 1, has_all, True)}
@@ -135,5 +139,5 @@ def _scalars(values: dict[Any, Any]) -> Message:
         if isinstance(name, str) and not name.startswith("__")
         if value is None
         or isinstance(value, str)
-        or (isinstance(value, (int, float)) and abs(value) < 2**53)
+        or (isinstance(value, (int, float)) and abs(value) < 2**128)
     }

@@ -11,6 +11,7 @@ from ._codec import Message
 from ._errors import ERROR_CHARACTERS, ClusterError, error_text
 
 NUMBERED_STEP = "muster.step:"  # Begins the key of a step that cannot be stored under its name.
+STEPS_MARK = "muster.step:muster.steps#0"  # Tells the cluster that a checkpoint has steps.
 ERROR_NAME_CHARACTERS = 256  # What a record keeps of an error's class and code.
 
 

@@ -17,6 +17,7 @@ from ._step_errors import error_of_record, recorded_error
 from ._step_notes import StepNote
 from ._step_records import (
     NUMBERED_STEP,
+    STEPS_MARK,
     StepRecords,
     clip,
     code_of,
@@ -448,7 +449,7 @@ class JobSteps:
 
     def _save_step(self, key: str, value: Any) -> bool:
         with self._writer.mutex:
-            return self._save({**self._saved(), key: value})
+            return self._save({**self._saved(), key: value, STEPS_MARK: True})
 
     def _save(self, checkpoint: Message) -> bool:
         """Replaces the checkpoint, unless that is too large."""
@@ -496,6 +497,7 @@ class JobSteps:
                     if key in rest and clip(name, STEP_NAME_CHARACTERS) == name
                 ]
                 if moved:
+                    rest.pop(STEPS_MARK, None)
                     self._writer.record(steps=moved, checkpoint=rest)
                     self._job.checkpoint = rest
             if records:

@@ -124,6 +124,24 @@ func follow(running context.Context, job *muster.Job, what string, given []json.
 			return muster.Step(job, "alert", func() (string, error) { return "missed", nil })
 		}
 		return value, err
+	case "awkward":
+		value, err := muster.Step(job, text(0), func() (json.RawMessage, error) {
+			return json.RawMessage(`{"z":[20.0,-0,1E3,1e21,1e-7,"<\u00e9\u2028>"],"907":95,"15":{"b":1,"a":2,"b":3},"01":true}`), nil
+		})
+		if err != nil {
+			return nil, err
+		}
+		_, err = muster.Step(job, "declined", func() (any, error) { return nil, &declined{1<<62 + 1, 51, errOverLimit} })
+		found := &declined{}
+		errors.As(err, &found)
+		_, err = client.Call(running, job.Queue, fmt.Sprint(string(value), found.Status))
+		return nil, err
+	case "hang":
+		return muster.Step(job, text(0), func() (any, error) {
+			must(client.Call(ctx, job.Queue, text(0)))
+			<-running.Done()
+			return nil, running.Err()
+		})
 	case "throw":
 		return nil, errors.New("Given up")
 	case "big":

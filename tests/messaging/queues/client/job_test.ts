@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { ClusterError, DRAIN_MS } from "../../../../lib/base/core/mod.ts";
+import { STEPS_MARK } from "../../../../lib/messaging/queues/protocol/mod.ts";
 import type { Job } from "../../../../lib/messaging/queues/client/mod.ts";
 import {
   JOB_ERROR_CHARACTERS,
@@ -142,6 +143,7 @@ Deno.test("a step runs unless an earlier attempt saved it, and one that throws d
   await step("muster.step:a#2", 5);
   assertEquals(job.checkpoint, {
     "a": "old",
+    [STEPS_MARK]: true,
     ...caught,
     "muster.step:a#2": 2,
     "muster.step:a#3": 3,
@@ -168,7 +170,7 @@ Deno.test("a failed attempt waits a while for its other steps to be saved", asyn
     if (isStuck) await engine.pass(1);
     else {
       slow.resolve(1);
-      assertEquals((await engine.answer("save"))["checkpoint"], { slow: 1 });
+      assertEquals((await engine.answer("save"))["checkpoint"], { slow: 1, [STEPS_MARK]: true });
     }
     assertEquals(await settlements(), [{ token: "1", action: "fail", error: "bad" }]);
   }

@@ -287,3 +287,30 @@ Deno.test("a take by id delivers only that job, and only if it may run", () => {
   assertEquals([ids[1], ids[2], "absent", ids[3], ids[3]].map(take), [0, 0, 0, 1, 0]);
   assertEquals(table.take(9).ids, [ids[0]]);
 });
+
+Deno.test("before cluster version 9, entries have the outcomes that older replicas give them", () => {
+  for (const isRaised of [false, true]) {
+    const table = new Table({ unique: true, dedupWindowMs: 0 });
+    const { state, catalog } = table;
+    if (isRaised) {
+      state.apply(
+        state.appliedIndex + 1,
+        { type: "version-raise", version: 9 } as never,
+        "version",
+      );
+    }
+    table.apply("create", { queue: "other" });
+    assertEquals(catalog.queues.get("other")?.record.options.unique, false);
+
+    const [first, second] = table.put({ id: "a" }, {});
+    const { consumer } = table.apply("open");
+    const avoid = { serials: [table.job(first)?.serial], lastAttempts: false };
+    table.apply("take", { consumer, cursor: 0, max: 2, avoid });
+    assertEquals(table.states([first, second]), [isRaised ? "ready" : "running", "running"]);
+
+    const token = table.take().tokens[0] ?? `${consumer}.1`;
+    const jobs = [{ queue: "q", id: "a", payload: "{}" }];
+    table.apply("complete", { done: [{ queue: "q", token }], jobs });
+    assertEquals(table.queue.jobs.byState.ready.size, Number(isRaised));
+  }
+});

@@ -129,7 +129,7 @@ Deno.test("rows can be drained in order, cleared and used again", () => {
 });
 
 Deno.test("rows count their real size in a snapshot, so that its chunks are full", () => {
-  const catalog = new Catalog(new Blobs(), () => false);
+  const catalog = new Catalog(new Blobs(), () => false, () => false);
   catalog.record.epochs = [["epoch", 1]];
   for (let at = 0; at < 600; at++) catalog.requests.rows.set([at, 0, at % 11, 10 ** (at % 16)]);
   const items = [...captureCatalog("queues", catalog).items];

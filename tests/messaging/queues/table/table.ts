@@ -16,9 +16,19 @@ import {
   tokenOf,
   WORKFLOWS_GATE,
 } from "../../../../lib/messaging/queues/table/mod.ts";
-import { EPOCH_TABLE, State, TableRegistry } from "../../../../lib/cluster/state/store/mod.ts";
+import {
+  EPOCH_TABLE,
+  State,
+  TableRegistry,
+  VERSION_TABLE,
+} from "../../../../lib/cluster/state/store/mod.ts";
 
-export const REGISTRY = new TableRegistry([EPOCH_TABLE, QUEUE_TABLE, WORKFLOWS_GATE]);
+export const REGISTRY = new TableRegistry([
+  EPOCH_TABLE,
+  QUEUE_TABLE,
+  VERSION_TABLE,
+  WORKFLOWS_GATE,
+]);
 /** The time at which each test starts. */
 export const START = 1_000_000;
 

@@ -164,7 +164,7 @@ class FakeJob:
 
     def _settle(self, settlement: Message) -> None:
         action, errors = settlement["action"], self.run.errors
-        if action == "done" and self._has("cancelled"):
+        if action == "done" and any(r["type"] == "cancelled" for r in self._records.values()):
             self._finish("cancelled")
         elif action == "done":
             self.run.result = settlement.get("result")
@@ -203,9 +203,6 @@ class FakeJob:
     def _give_up(self, reason: str) -> None:
         self.stuck = reason
         self.ended.set()
-
-    def _has(self, *types: str) -> bool:
-        return any(record["type"] in types for record in self._records.values())
 
     def _append(self, content: Message, outcomes: int) -> int:
         """Appends a step or wait, leaves room for its outcomes, and returns its index."""
@@ -270,8 +267,6 @@ class FakeJob:
 
     def _cancel(self) -> None:
         self._is_cancelled = True
-        if not self._has("sleep", "backoff", "wait", "children"):
-            return self._finish("cancelled")
         for index in list(self._children):
             self._end_child(index, state="cancelled", late=True)
 

@@ -9,7 +9,7 @@ import re
 from typing import Any, Callable, Mapping
 
 from .._client import Client
-from .._codec import Message, decode, encode
+from .._codec import Message, decode, encode, json_copy
 from .._config import Address
 from .._connector import Connector
 from .._consumer import QUEUE_SERVICE
@@ -27,7 +27,7 @@ Answer = Callable[[Message], "Message | None"]
 
 def copied(value: Any) -> Any:
     """Returns a value as it would arrive."""
-    return json.loads(encode({"body": value}))["body"]
+    return json_copy(json.loads(encode({"body": value}))["body"])
 
 
 def size_of(value: Any) -> int:
@@ -119,7 +119,7 @@ class MemoryChannel:
         self._inbox: queue.SimpleQueue[bytes] = queue.SimpleQueue()
 
     def put(self, message: Message) -> None:
-        self._inbox.put(json.dumps(message).encode())
+        self._inbox.put(json.dumps(json_copy(message)).encode())
 
     def read(self) -> bytes:
         data = self._inbox.get()
