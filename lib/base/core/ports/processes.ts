@@ -227,6 +227,8 @@ export interface OwnNetwork {
   reachable(): readonly ForwardedPort[];
   /** The programs that it reaches by host name. */
   hosts?(): readonly NamedHost[];
+  /** Whether it reaches nothing but those. This needs nftables. */
+  readonly isClosed?: boolean;
   /** The port that its program listens on. */
   readonly listen?: number;
   /** The port of the host's 127.0.0.1 that leads to `listen`. */

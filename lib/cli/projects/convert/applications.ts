@@ -9,10 +9,10 @@ import type { ConvertedApplication } from "./conversion.ts";
 import type { Draft } from "./drafts.ts";
 import { type Group, isPinned, nestedIn } from "./groups.ts";
 import { nestedVolumesEnv } from "./nested_volumes.ts";
+import { namesOf, networkOf } from "./networks.ts";
 import { type Program, programOf } from "./programs.ts";
 import { type Secrets, SecretValues } from "./secret_values.ts";
-import { namedProgramOf } from "./servers.ts";
-import { dependsOn, type Service, type Stack } from "./stack.ts";
+import type { Stack } from "./stack.ts";
 import { sortedEntries, withoutEmpty } from "./values.ts";
 import { backupFieldsOf } from "./volume_backups.ts";
 
@@ -25,16 +25,20 @@ export function applicationOf(
   const { name, main, drafts } = group;
   const userSecrets = sortedSet(drafts.flatMap(userSecretsOf));
   const secrets: Secrets = new Map(userSecrets.map((name) => [name, undefined]));
-  const programs = drafts.map((draft) =>
-    programOf(draft, group, new SecretValues(draft.service, secrets, stack.canStoreSecrets))
-  );
+  const names = namesOf(group, groups, stack);
+  const programs = drafts.map((draft) => {
+    const values = new SecretValues(draft.service, secrets, stack.canStoreSecrets);
+    const program = programOf(draft, group, values);
+    const network = networkOf(draft, group, Object.keys(names), stack);
+    return { ...program, fields: { ...program.fields, ...network && { network } } };
+  });
   const shared = withSharedVariables(programs);
   const file = withoutEmpty({
     name,
     project: stack.project.name,
     image: main.image.field,
     users: group.hasImageUsers ? "image" : undefined,
-    names: namesOf(group, groups, stack),
+    names,
     uses: sortedSet(drafts.flatMap(({ service }) => service.options.uses ?? [])),
     volumes: volumesOf(group, stack),
     ephemeral: sortedSet(drafts.flatMap(({ ephemeral }) => ephemeral)),
@@ -117,32 +121,6 @@ function applicationOptionsOf(group: Group): JsonObject {
     }
   }
   return chosen;
-}
-
-function namesOf(group: Group, groups: readonly Group[], stack: Stack): JsonObject {
-  const targets = new Map(
-    groups.flatMap(({ name, drafts }) =>
-      drafts.filter(({ runs }) => runs === "always")
-        .map(({ service, ports }) => {
-          const program = name === group.name ? service.name : namedProgramOf(service, name, stack);
-          return [service, { program: `${name}/${program}`, ports }];
-        })
-    ),
-  );
-  const names = group.drafts.flatMap((draft) =>
-    [...draft.hosts].filter(([, other]) => targets.has(other) && needsName(draft, other))
-      .map(([host, other]) => [host, targets.get(other)])
-  );
-  return Object.fromEntries(sortedEntries(Object.fromEntries(names)));
-}
-
-/**
- * Whether a service must resolve another's host name. Changing an application's `names` restarts
- * it, so a data store (a database, cache or broker) gets only the names that it uses.
- */
-function needsName({ service, mentioned, isDataStore }: Draft, other: Service): boolean {
-  if (other === service || mentioned.has(other) || dependsOn(service, other)) return true;
-  return service.options.names?.includes(other.name) ?? !isDataStore;
 }
 
 function volumesOf(group: Group, stack: Stack): JsonObject {

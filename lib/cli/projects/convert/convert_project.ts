@@ -5,6 +5,7 @@
 import { isWithin } from "../../../base/core/mod.ts";
 import { withoutRepeats } from "../model/mod.ts";
 import type { ComposeProject } from "../read/mod.ts";
+import { checkAccessRules } from "./access_rules.ts";
 import { addressesOf, checkAddresses } from "./addresses.ts";
 import { applicationOf } from "./applications.ts";
 import { withChoices } from "./choices.ts";
@@ -25,6 +26,7 @@ export function convertProject(project: ComposeProject, options: ConvertOptions)
   const stack = stackOf(project, options);
   const drafts = draftServices(stack);
   checkAddresses(drafts);
+  for (const draft of drafts) checkAccessRules(draft, stack);
   const groups = groupServices(drafts, stack);
   const order = [...deployOrder(groups)];
   const applications = order.map(([group, needs]) => ({

@@ -4,9 +4,9 @@ import {
   checkFixedAddresses,
   checkNamedServices,
   checkResolution,
-  projectHosts,
+  hostsOf,
+  proxyHostsOf,
   referencesOf,
-  withLinks,
 } from "./host_names.ts";
 import { checkFirstProcess, imageOf, type ServiceImage } from "./image_sources.ts";
 import { settingTextsOf } from "./mentions.ts";
@@ -20,6 +20,8 @@ export interface Draft extends Storage, Role {
   readonly image: ServiceImage;
   /** The host names that Docker would resolve for it, with the service that each leads to. */
   readonly hosts: ReadonlyMap<string, Service>;
+  /** The same for the name in its `forwardAuth`, which only the proxy must resolve. */
+  readonly loginHosts: ReadonlyMap<string, Service>;
   /** The services that its settings use as hosts. */
   readonly mentioned: ReadonlySet<Service>;
   /** See `ConvertedService.savesRarely`. */
@@ -28,7 +30,6 @@ export interface Draft extends Storage, Role {
 
 /** Drafts the deployed services. Roles come last, since they depend on the others' settings. */
 export function draftServices(stack: Stack): Draft[] {
-  const sharedHosts = projectHosts(stack);
   const scanned = stack.services.map((service) => {
     stack.findings.push(...service.findings);
     checkFirstProcess(service);
@@ -40,16 +41,26 @@ export function draftServices(stack: Stack): Draft[] {
     ]);
     checkResolution(service, texts);
     checkFixedAddresses(service, texts, stack);
-    const hosts = withLinks(sharedHosts, service);
-    return { service, storage, texts, hosts, references: referencesOf(service, texts, hosts) };
+    const hosts = hostsOf(service, stack);
+    const references = referencesOf(service, texts, hosts);
+    const text = service.options.site?.loginUrl;
+    const logins = text
+      ? referencesOf(
+        service,
+        [{ setting: "x-muster.http", text, isUsed: true }],
+        proxyHostsOf(service, stack),
+      )
+      : [];
+    return { service, storage, texts, hosts, logins, references: [...references, ...logins] };
   });
   const inbound = Map.groupBy(scanned.flatMap(({ references }) => references), ({ to }) => to);
-  return scanned.map(({ service, storage, texts, hosts, references }) => ({
+  return scanned.map(({ service, storage, texts, hosts, logins, references }) => ({
     ...storage,
     ...roleOf(service, texts, inbound.get(service) ?? [], stack),
     service,
     image: imageOf(service, stack),
     hosts,
+    loginHosts: new Map(logins.map(({ host, to }) => [host, to])),
     mentioned: new Set(references.map(({ to }) => to)),
     savesRarely: storage.volumes.length > 0 && noteRareSaves(service, texts),
   }));

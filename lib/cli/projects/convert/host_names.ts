@@ -1,6 +1,6 @@
 /** Decides which service each host name stands for, and refuses names that would not resolve. */
 import { suggestion } from "../../../base/core/shapes/mod.ts";
-import { optionLine } from "../model/mod.ts";
+import { DOCKER_BRIDGE, optionLine } from "../model/mod.ts";
 import { type Mention, mentionsIn, type SettingText } from "./mentions.ts";
 import { dependsOn, type Service, type Stack } from "./stack.ts";
 
@@ -13,12 +13,19 @@ export interface Reference extends Mention {
 const DOCKER_HOST = "host.docker.internal";
 const DOCKER_RESOLVER = /\b(resolver|nameserver)\b.{0,64}\b127\.0\.0\.11\b/;
 
-/** The names that Docker resolves for every service. A service's own name wins over an alias. */
-export function projectHosts({ services, absent, report }: Stack): Map<string, Service> {
+/**
+ * The names that Docker resolves for a service: those of the services on its networks, and its
+ * `links`. A service's own name wins over an alias.
+ */
+export function hostsOf(viewer: Service, { services, absent }: Stack): Map<string, Service> {
   const hosts = new Map<string, Service>();
-  const claims = [services, absent].flatMap((group) => [
+  const neighbors = services.filter((service) =>
+    service === viewer || sharedNetworks(service, viewer).some(({ name }) => name !== DOCKER_BRIDGE)
+  );
+  // The networks of a disabled service are unknown. Its names serve only to report their use.
+  const claims = [neighbors, absent].flatMap((group) => [
     ...group.map((service) => ({ name: service.name, service })),
-    ...group.flatMap((service) => aliasesOf(service).map((name) => ({ name, service }))),
+    ...group.flatMap((service) => aliasesOf(service, viewer).map((name) => ({ name, service }))),
   ]);
   for (const { name, service } of claims) {
     const owner = hosts.get(name.toLowerCase()) ?? service;
@@ -26,32 +33,31 @@ export function projectHosts({ services, absent, report }: Stack): Map<string, S
     if (owner === service || service.state !== "deployed") continue;
     service.report("note", "networks.aliases", `the name ${name} leads only to ${owner.name}`);
   }
-  const networks = services.flatMap(({ networks }) => networks);
-  if (new Set(networks.map(({ key }) => key)).size > 1 && services.length > 1) {
-    report("note", "networks", "they do not separate the services, which can all reach each other");
-  }
-  if (networks.some(({ ownName }) => ownName !== undefined)) {
-    report("note", "networks.name", "other projects cannot join a network by its name");
+  for (const link of viewer.links) {
+    const service = [...services, ...absent]
+      .find(({ name }) => name.toLowerCase() === link.service);
+    if (service === undefined) continue;
+    if (service.state === "deployed" && sharedNetworks(service, viewer).length === 0) continue;
+    hosts.set(link.service, service).set(link.alias, service);
   }
   return hosts;
 }
 
-function aliasesOf({ containerName, hostname, networks }: Service): string[] {
-  return [containerName, hostname, ...networks.flatMap(({ aliases }) => aliases)]
+/** The networks of `service` that `other` is on too. */
+function sharedNetworks({ networks }: Service, other: Service): Service["networks"] {
+  return networks.filter(({ name }) => other.networks.some((each) => each.name === name));
+}
+
+function aliasesOf(service: Service, viewer: Service): string[] {
+  const aliases = sharedNetworks(service, viewer).flatMap(({ aliases }) => aliases);
+  return [service.containerName, service.hostname, ...aliases]
     .filter((name) => !/^(localhost|[\d.]*)$/i.test(name));
 }
 
-/** The project's names with the aliases in one service's `links`. */
-export function withLinks(
-  hosts: ReadonlyMap<string, Service>,
-  { links }: Service,
-): Map<string, Service> {
-  const all = new Map(hosts);
-  for (const link of links) {
-    const service = hosts.get(link.service);
-    if (service !== undefined) all.set(link.alias, service);
-  }
-  return all;
+/** The names for a service's `forwardAuth`. The proxy asks that, and it is on every network. */
+export function proxyHostsOf(viewer: Service, stack: Stack): Map<string, Service> {
+  const all = [...stack.services, viewer].flatMap((service) => [...hostsOf(service, stack)]);
+  return new Map(all);
 }
 
 /** Finds a service's references to deployed services, and reports any to undeployed ones. */

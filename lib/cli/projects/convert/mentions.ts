@@ -64,7 +64,6 @@ export function settingTextsOf(service: Service, mounts: readonly Mount[]): Sett
     })),
     { setting: "command", text: ownWordsOf(service).join(" "), isUsed: true },
     { setting: "healthcheck", text: service.healthcheck.test.join(" "), isUsed: true },
-    { setting: "x-muster.http", text: service.options.site?.loginUrl ?? "", isUsed: true },
     ...mounts.flatMap(mountedTexts),
   ];
 }

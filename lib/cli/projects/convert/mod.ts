@@ -10,10 +10,12 @@
  * | its volumes and files                      | `storage.ts`, `mounted_files.ts`          |
  * | the host names that it uses                | `mentions.ts`, `host_names.ts`            |
  * | its ports, and whether it runs once        | `roles.ts`, `addresses.ts`                |
+ * | who may visit it                           | `access_rules.ts`, `proxy_rules.ts`       |
  * | grouping and ordering the services         | `groups.ts`, `deploy_order.ts`            |
  * | merging the volumes of a group             | `shared_volumes.ts`                       |
  * | real users, and images' health checks      | `choices.ts`                              |
  * | writing an application                     | `applications.ts`, `secret_values.ts`     |
+ * | what its programs can reach                | `networks.ts`                             |
  * | recording the volumes inside others        | `nested_volumes.ts`                       |
  * | writing its programs                       | `programs.ts`, `supervision.ts`           |
  * | the server of a `replicated` service       | `servers.ts`, `server_files.ts`           |

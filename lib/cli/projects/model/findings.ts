@@ -7,8 +7,11 @@ export interface Finding {
   readonly service: string;
   /** The key, like `privileged` or `deploy.resources`. */
   readonly setting: string;
-  /** `ignored` cannot matter here, a `note` may, and `refused` prevents the deploy. */
-  readonly kind: "ignored" | "note" | "refused";
+  /**
+   * `ignored` has no effect here. A `fact` says what Muster does, and leaves nothing to decide. A
+   * `note` asks for a decision that Muster cannot make, and `refused` prevents the deploy.
+   */
+  readonly kind: "ignored" | "fact" | "note" | "refused";
   /** The reason, and what to do about it. */
   readonly text: string;
 }
@@ -36,16 +39,18 @@ export function optionLine(service: string, options: string): string {
 }
 
 /**
- * Renders findings for a terminal: one line for all ignored settings, then the notes, then the
- * refusals. Services with the same finding share a line.
+ * Renders findings for a terminal: one line for all ignored settings, then the facts, the notes
+ * and the refusals. Services with the same finding share a line.
  */
 export function reportLines(findings: readonly Finding[]): string[] {
-  const { ignored = [], note = [], refused = [] } = Object.groupBy(findings, ({ kind }) => kind);
+  const byKind = Object.groupBy(findings, ({ kind }) => kind);
+  const { ignored = [], fact = [], note = [], refused = [] } = byKind;
   const settings = [...new Set(ignored.map(({ setting }) => setting))].sort();
   return [
     ...settings.length > 0 ? [`Ignored: ${settings.join(", ")}`] : [],
-    ...linesOf("Note", note),
-    ...linesOf("Refused", refused),
+    ...linesOf("", fact),
+    ...linesOf("Note: ", note),
+    ...linesOf("Refused: ", refused),
   ].map(sanitize);
 }
 
@@ -54,6 +59,6 @@ function linesOf(label: string, findings: readonly Finding[]): string[] {
   return [...groups.values()].map((group) => {
     const { setting, text } = group[0] as Finding;
     const services = group.map(({ service }) => service).filter(Boolean).join(", ");
-    return `${label}: ${services ? `${services} (${setting})` : setting}: ${text}`;
+    return `${label}${services ? `${services} (${setting})` : setting}: ${text}`;
   });
 }

@@ -9,11 +9,16 @@ type Verdict = Pick<Finding, "kind" | "text">;
  * A `converted` key has a field in the model, or the parser has already applied it. The keys inside
  * a `nested` one have their own rules, as do those inside each value of a `named` one.
  */
-type Rule = "converted" | "nested" | "named" | Verdict | ((value: unknown) => Verdict);
+type Rule =
+  | "converted"
+  | "nested"
+  | "named"
+  | Verdict
+  | ((value: unknown) => Verdict | "converted");
 
 const METADATA = ignored("only Docker's tools read it");
 const SANDBOXED = ignored("every process has its own sandbox, without privileges");
-const ONE_NETWORK = ignored("all services of a project can reach each other");
+const NO_BRIDGE = ignored("a network decides only which services reach each other");
 const NO_DEVICES = refused("a sandbox has no access to the host's devices");
 const NO_LIMIT = note("this limit is not enforced");
 const UNKNOWN = refused("Muster does not know this setting: remove it");
@@ -21,6 +26,7 @@ const UNKNOWN = refused("Muster does not know this setting: remove it");
 /** A sandbox with the image's users has what these allow. With a single user, it is faked. */
 const NEEDLESS_CAPABILITY = /^(CHOWN|DAC_\w+|FOWNER|FSETID|KILL|NET_BIND_SERVICE|SET[UG]ID)$/;
 const HOST_CAPABILITY = /^(ALL|BPF|NET_ADMIN|SYS_(ADMIN|BOOT|MODULE|RAWIO|TIME))$/;
+const SHARED_NAMESPACE = /^(host$|service:|container:)/;
 
 /** The rule for each key of a service, by its dotted path. */
 export const SERVICE_RULES: ReadonlyMap<string, Rule> = rulesOf([
@@ -39,9 +45,9 @@ export const SERVICE_RULES: ReadonlyMap<string, Rule> = rulesOf([
   ["converted", "volumes.{bind,image,read_only,source,target,tmpfs,type,volume.subpath}"],
   ["converted", "ports.{host_ip,published} volumes_from"],
   [METADATA, "annotations attach develop label_file build.{labels,provenance,sbom} deploy.labels"],
-  [METADATA, "ports.{app_protocol,name} volumes.{consistency,volume.labels}"],
+  [METADATA, "labels ports.{app_protocol,name} volumes.{consistency,volume.labels}"],
   [SANDBOXED, "cap_drop cgroup_parent isolation userns_mode"],
-  [ONE_NETWORK, "networks.{driver_opts,gw_priority,interface_name,priority} deploy.endpoint_mode"],
+  [NO_BRIDGE, "networks.{driver_opts,gw_priority,interface_name,priority} deploy.endpoint_mode"],
   [ignored("muster logs has the output"), "logging"],
   [ignored("/dev/shm has no limit of its own"), "shm_size"],
   [ignored("a starting service is checked every second"), "healthcheck.start_interval"],
@@ -86,8 +92,11 @@ export const SERVICE_RULES: ReadonlyMap<string, Rule> = rulesOf([
     "build.{additional_contexts,entitlements,privileged,secrets,ssh}",
   ],
   [judgeCapabilities, "cap_add"],
-  [judgeNamespace, "cgroup ipc network_mode pid uts"],
-  [judgeLabels, "labels"],
+  [judgeNamespace, "cgroup ipc pid uts"],
+  [
+    (value) => SHARED_NAMESPACE.test(stringOf(value)) ? judgeNamespace(value) : "converted",
+    "network_mode",
+  ],
   [judgeSecurityOptions, "security_opt"],
   [judgePullPolicy, "pull_policy pull_refresh_after"],
   [(value) => value === "runc" ? SANDBOXED : refused("there is no other runtime"), "runtime"],
@@ -101,12 +110,11 @@ export const PROJECT_RULES: ReadonlyMap<string, Rule> = rulesOf([
     "converted",
     "configs.{content,environment,external,file} volumes.{driver,driver_opts,external}",
   ],
-  ["converted", "secrets.{content,environment,external,file}"],
+  ["converted", "secrets.{content,environment,external,file} networks.internal"],
   [METADATA, "models {configs,networks,secrets,volumes}.labels"],
-  [ONE_NETWORK, "networks.{attachable,driver,driver_opts,enable_ipv4,ipam}"],
+  [NO_BRIDGE, "networks.{attachable,driver,driver_opts,enable_ipv4,ipam}"],
   [note("a sandbox has only IPv4"), "networks.enable_ipv6"],
   [note("names lead only to this project's services"), "networks.external"],
-  [note("every service can reach whatever its host can"), "networks.internal"],
   [refused("it needs Swarm"), "{configs,secrets}.template_driver secrets.{driver,driver_opts}"],
 ]);
 
@@ -125,8 +133,8 @@ export function classify(
       const parts = rule === "named" ? Object.values(objectOf(value)) : itemsOf(value);
       for (const part of parts) classify(objectOf(part), rules, report, `${path}.`);
     } else if (isSet(value) || (rule === UNKNOWN && typeof value !== "object")) {
-      const { kind, text } = typeof rule === "function" ? rule(value) : rule;
-      report(kind, path, text);
+      const verdict = typeof rule === "function" ? rule(value) : rule;
+      if (verdict !== "converted") report(verdict.kind, path, verdict.text);
     }
   }
 }
@@ -141,15 +149,10 @@ function judgeCapabilities(value: unknown): Verdict {
 
 function judgeNamespace(value: unknown): Verdict {
   if (value === "none") return refused("a sandbox cannot turn it off");
-  if (!/^(host$|service:|container:)/.test(stringOf(value))) return SANDBOXED;
+  if (!SHARED_NAMESPACE.test(stringOf(value))) return SANDBOXED;
   return refused(
     `a sandbox cannot share ${value === "host" ? "the host's" : "another's"} namespace`,
   );
-}
-
-function judgeLabels(value: unknown): Verdict {
-  if (!Object.keys(objectOf(value)).some((name) => /^(traefik|caddy)/.test(name))) return METADATA;
-  return note('no proxy reads its routes or access rules: use "domain" and "http" in x-muster');
 }
 
 function judgeSecurityOptions(value: unknown): Verdict {

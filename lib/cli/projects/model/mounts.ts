@@ -61,9 +61,9 @@ export function parseMounts(service: JsonObject, project: JsonObject): Mounts {
   };
 }
 
-/** The `name` that the file gives a volume or network. The parser fills in the default ones. */
-export function ownNameOf(project: JsonObject, section: string, key: string): string | undefined {
-  const { name, external } = objectOf(fieldOf(project[section], key));
+/** The `name` that the file gives a volume. The parser fills in the default ones. */
+function ownNameOf(project: JsonObject, key: string): string | undefined {
+  const { name, external } = objectOf(fieldOf(project["volumes"], key));
   const isDefault = name === undefined || name === `${project["name"]}_${key}`;
   return isDefault || external ? undefined : stringOf(name);
 }
@@ -77,7 +77,7 @@ function parseVolume(entry: JsonObject, project: JsonObject): VolumeEntry {
     target: posix.resolve("/", stringOf(entry["target"])),
     subpath: stringOf(objectOf(entry["volume"])["subpath"]),
     isReadOnly: entry["read_only"] === true,
-    ownName: ownNameOf(project, "volumes", source),
+    ownName: ownNameOf(project, source),
     isExternal: isSet(declared["external"]),
     hasDriver: (declared["driver"] ?? "local") !== "local" ||
       Object.values(objectOf(declared["driver_opts"])).some(isSet),

@@ -1,9 +1,9 @@
 /** A service's settings, each in one form, whichever of Docker's syntaxes the file has used. */
 import { isJsonObject, type JsonObject } from "../../../base/core/mod.ts";
 import type { ImageCheck } from "../../../hosting/apps/protocol/mod.ts";
-import { entriesOf, itemsOf, objectOf, stringOf, stringsOf } from "./json_values.ts";
+import { entriesOf, fieldOf, itemsOf, objectOf, stringOf, stringsOf } from "./json_values.ts";
 import { RANGE_PORTS } from "./limits.ts";
-import { type Mounts, ownNameOf, parseMounts } from "./mounts.ts";
+import { type Mounts, parseMounts } from "./mounts.ts";
 
 /** The keys that are converted. Unless a field says otherwise, an absent key is empty or 0. */
 export interface ServiceSettings extends Mounts {
@@ -34,14 +34,17 @@ export interface ServiceSettings extends Mounts {
   readonly dependsOn: ReadonlyMap<string, Dependency>;
   readonly containerName: string;
   readonly hostname: string;
+  /** Empty with `network_mode: none`. */
   readonly networks: readonly Network[];
   /** In lowercase. */
   readonly links: readonly { readonly service: string; readonly alias: string }[];
   /** The names in `extra_hosts`, in lowercase. */
   readonly extraHosts: readonly string[];
   readonly dns: readonly string[];
-  /** The container's side of `ports`. */
-  readonly ports: readonly PortEntry[];
+  /** `labels` and `deploy.labels`. They may contain password hashes. */
+  readonly labels: ReadonlyMap<string, string>;
+  /** The container's side of `ports`, with the host's address if the file gives one. */
+  readonly ports: readonly (PortEntry & { readonly hostIp: string })[];
   readonly expose: readonly PortEntry[];
 }
 
@@ -72,10 +75,9 @@ interface Dependency {
 }
 
 interface Network {
-  /** Its key in the top-level `networks`. */
-  readonly key: string;
-  /** The `name` that the file gives it there. */
-  readonly ownName: string | undefined;
+  /** Its name in Docker, which several keys of the top-level `networks` may share. */
+  readonly name: string;
+  readonly isInternal: boolean;
   readonly aliases: readonly string[];
   readonly ipv4Address: string;
 }
@@ -87,6 +89,9 @@ interface PortEntry {
   readonly isTcp: boolean;
   readonly numbers: readonly number[];
 }
+
+/** Docker's own network, on which only `links` resolve. */
+export const DOCKER_BRIDGE = "bridge";
 
 const UNIT_MS = { ns: 1e-6, us: 1e-3, µs: 1e-3, ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
 
@@ -116,16 +121,18 @@ export function parseSettings(service: JsonObject, project: JsonObject): Service
     dependsOn: parseDependencies(service["depends_on"]),
     containerName: stringOf(service["container_name"]),
     hostname: stringOf(service["hostname"]),
-    networks: parseNetworks(service["networks"], project),
+    networks: parseNetworks(service, project),
     links: stringsOf(service["links"]).map((link) => {
       const [name = "", alias = name] = link.toLowerCase().split(":");
       return { service: name, alias };
     }),
     extraHosts: parseExtraHosts(service["extra_hosts"]),
     dns: stringsOf(service["dns"]),
-    ports: itemsOf(service["ports"]).map(objectOf).map(({ target, protocol }) =>
-      parsePort(`${stringOf(target)}/${stringOf(protocol) || "tcp"}`)
-    ),
+    labels: new Map([...parseVariables(deploy["labels"]), ...parseVariables(service["labels"])]),
+    ports: itemsOf(service["ports"]).map(objectOf).map((entry) => ({
+      ...parsePort(`${stringOf(entry["target"])}/${stringOf(entry["protocol"]) || "tcp"}`),
+      hostIp: stringOf(entry["host_ip"]),
+    })),
     expose: stringsOf(service["expose"]).map(parsePort),
     ...parseMounts(service, project),
   };
@@ -174,13 +181,23 @@ function parseDependencies(dependsOn: unknown): Map<string, Dependency> {
   );
 }
 
-function parseNetworks(networks: unknown, project: JsonObject): Network[] {
-  return entriesOf(networks).map(([key, entry]) => ({
-    key,
-    ownName: ownNameOf(project, "networks", key),
+function parseNetworks(service: JsonObject, project: JsonObject): Network[] {
+  const mode = stringOf(service["network_mode"]).replace(/^default$/, DOCKER_BRIDGE);
+  if (mode === "none") return [];
+  const declared = (key: string) => objectOf(fieldOf(project["networks"], key));
+  const nameOf = (key: string) =>
+    stringOf(declared(key)["name"]) ||
+    (declared(key)["external"] ? key : `${project["name"]}_${key}`);
+  const networkOf = (name: string, entry?: unknown) => ({
+    name,
+    isInternal: entriesOf(project["networks"])
+      .some(([key]) => nameOf(key) === name && stringOf(declared(key)["internal"]) === "true"),
     aliases: stringsOf(objectOf(entry)["aliases"]),
     ipv4Address: stringOf(objectOf(entry)["ipv4_address"]),
-  }));
+  });
+  const listed = entriesOf(service["networks"]);
+  if (listed.length === 0) return [networkOf(mode || nameOf("default"))];
+  return listed.map(([key, entry]) => networkOf(nameOf(key), entry));
 }
 
 /** Depending on its version, the parser gives an object, or an array of `NAME=ADDRESS`. */

@@ -13,6 +13,7 @@ export interface ServiceOptions {
   readonly application?: string;
   readonly ephemeral?: readonly string[];
   readonly extensions?: readonly string[];
+  readonly ignoreAccessRules?: boolean;
   readonly imageHealthcheck?: boolean;
   readonly listen?: number | false;
   readonly names?: readonly string[];
@@ -109,7 +110,7 @@ export const SECRET_NAME: RegExp = /^[A-Za-z_]\w{0,127}$/;
 
 /** The options, also inside `http`, `standby` and `tcp`, that take a number or a boolean. */
 const NOT_A_STRING =
-  /^(compress|forward|imageHealthcheck|listen|once|port|proxyProtocol|replicas|replicated|singleton|standby|workers|\w+Ms)$/;
+  /^(compress|forward|ignoreAccessRules|imageHealthcheck|listen|once|port|proxyProtocol|replicas|replicated|singleton|standby|workers|\w+Ms)$/;
 /** `[[BIND:]PORT:]LISTEN`. */
 const PUBLISHED = /^(?:(?:([\d.]+):)?(\d+):)?(\d+)$/;
 
@@ -137,6 +138,7 @@ const TYPES: Record<string, OptionType> = {
     expected: "a list of PostgreSQL extensions, like [vector]",
   },
   http: { accepts: isJsonObject, expected: "a mapping like {port: 8080}" },
+  ignoreAccessRules: BOOLEAN,
   imageHealthcheck: BOOLEAN,
   listen: {
     accepts: (value) => value === false || isInteger(value, 1, 65_535),

@@ -25,6 +25,7 @@ import {
   hasImageUsers,
   imageFor,
   keptPathsOf,
+  limitsNetwork,
   type UsedImage,
   usedImageFor,
   usedImagesOf,
@@ -43,7 +44,7 @@ import { findInitSystems, possibleInitOf } from "./init_systems.ts";
 import { VolumeSeeds } from "./volume_seeds.ts";
 
 /** The fields of programs that can also apply to hooks and commands. */
-const SHARED_FIELDS = ["user", "userGroups", "processOne"] as const;
+const SHARED_FIELDS = ["user", "userGroups", "processOne", "network"] as const;
 
 interface InspectedImage extends ImageAccounts, Inspection {
   readonly image: ReleaseImage;
@@ -94,7 +95,9 @@ export class AppImages {
     const { image, application } = release;
     if (image === undefined) return;
     await this.#dependencies.processes.enableImages?.(application.image ? "image" : "runtime");
-    if (application.names) await this.#dependencies.processes.enableImages?.("names");
+    if (application.names || limitsNetwork(application)) {
+      await this.#dependencies.processes.enableImages?.("names");
+    }
     for (const used of usedImagesOf(release)) {
       const key = cacheKeyOf(release, used);
       const inspected = this.#inspected.get(key) ?? await this.#inspect(release, used, signal);
@@ -161,7 +164,7 @@ export class AppImages {
     const listen = listens ? entry.listen ?? onlyPortOf(config) : undefined;
     const ownPorts = [...config.ports, listen, ...portsPlanOf(entry)?.numbers ?? []];
     const network = {
-      ...this.#network(release, ownPorts, isWorker ? owner : undefined),
+      ...this.#network(release, entry, ownPorts, isWorker ? owner : undefined),
       ...listen !== undefined && { listen },
     };
     const { volumes, files } = layoutOf(application, program, realPaths, base.release);
@@ -193,24 +196,33 @@ export class AppImages {
    */
   #network(
     release: ReleaseContents,
+    { network: { names: allowed, outbound = true } = {} }: ProgramEntry,
     imagePorts: readonly (number | undefined)[],
     worker: string | undefined,
   ): OwnNetwork {
+    const { application } = release;
+    const entries = Object.entries(application.names ?? {});
+    const own = entries.filter(([name]) => allowed?.includes(name) ?? true);
+    // Without any of a program's names, its private port is closed too.
+    const hidden = new Set(entries.map(([, { program }]) => program))
+      .difference(new Set(own.map(([, { program }]) => program)));
     const reachable = (): readonly ForwardedPort[] => {
       const node = this.#dependencies.nodeAddress();
-      const relays = this.#relays.of(release);
+      const relays = this.#relays.of(release).filter(({ program }) => !hidden.has(program));
       if (!isLoopback(node.host)) return relays;
       const taken = new Set([...imagePorts, ...relays.map(({ port }) => port)]);
       let inside = taken.has(node.port) ? SPARE_NODE_PORT : node.port;
       while (taken.has(inside)) inside++;
       return [...relays, { ...node, inside }];
     };
-    if (release.application.names === undefined) return { reachable };
+    const isClosed = !outbound;
+    if (application.names === undefined) return { reachable, isClosed };
+    const named = { ...application, names: Object.fromEntries(own) };
     const hosts = () => {
       const taken = [...imagePorts, ...reachable().map(({ port, inside = port }) => inside)];
-      return this.#dependencies.nameRelays.hostsOf(release.application, worker, new Set(taken));
+      return this.#dependencies.nameRelays.hostsOf(named, worker, new Set(taken));
     };
-    return { reachable, hosts };
+    return { reachable, hosts, isClosed };
   }
 
   /**

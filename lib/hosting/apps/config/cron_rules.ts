@@ -21,6 +21,7 @@ export const CRON_FIELDS: readonly string[] = [
     "user",
     "userGroups",
     "hostname",
+    "network",
     "mounts",
     "entrypoint",
     "substitute",

@@ -14,6 +14,7 @@ const PROCESS_FIELDS = [
   "stopGroup",
   "processOne",
   "healthcheck",
+  "network",
 ] as const;
 /** Stands in for the image's `CMD` during validation, which demands a command. */
 const IMAGE_COMMAND: readonly string[] = ["CMD"];

@@ -2,7 +2,12 @@
 import { suggestion } from "../../../base/core/shapes/mod.ts";
 import { portRoute } from "../../routes/mod.ts";
 import type { ForwardAuthPlan, HttpOptions } from "../../web/mod.ts";
-import { type Field, type FieldTable, string } from "../../workers/configuration/mod.ts";
+import {
+  type Field,
+  type FieldTable,
+  type ProgramEntry,
+  string,
+} from "../../workers/configuration/mod.ts";
 import type { ImageFields } from "./image_source.ts";
 import { NAMED_PORTS, NAMES } from "./limits.ts";
 import type { PortFields } from "./private_ports.ts";
@@ -83,6 +88,11 @@ export function namedPrograms({ names = {} }: NameFields): NamedProgram[] {
   }));
 }
 
+/** Whether any program has `network`. */
+export function limitsNetwork({ programs }: NameFields): boolean {
+  return Object.values(programs).some(({ network }) => network !== undefined);
+}
+
 /** A program's `http`, plus where its `forwardAuth.url` leads if that host is in `names`. */
 export function withLoginRoute(application: NameFields, http: HttpOptions): HttpOptions {
   if (http.forwardAuth === undefined) return http;
@@ -108,6 +118,7 @@ function loginTargetOf(
 /** Validates the rules that span several names or fields, which `NAMES_FIELD` cannot express. */
 export function checkNames(application: NameFields): void {
   const { names, image, project } = application;
+  checkNetworks(application);
   if (names === undefined) return;
   if (!image) throw new TypeError('"names" applies only with "image"');
   if (project === undefined) {
@@ -119,6 +130,20 @@ export function checkNames(application: NameFields): void {
   const count = namedPrograms(application).flatMap(({ ports }) => ports).length;
   if (count <= NAMED_PORTS) return;
   throw new TypeError(`"names" leads to ${count} ports; the limit is ${NAMED_PORTS}`);
+}
+
+function checkNetworks({ names = {}, programs }: NameFields): void {
+  for (const [program, entry] of Object.entries(programs)) {
+    const { network, allow } = entry as ProgramEntry;
+    const place = `programs.${program}.network`;
+    if (network?.outbound === false && allow !== undefined) {
+      throw new TypeError(`${place}.outbound is false, so it cannot reach the cluster for "allow"`);
+    }
+    const unknown = network?.names?.find((name) => !Object.hasOwn(names, name));
+    if (unknown === undefined) continue;
+    const hint = suggestion(unknown, Object.keys(names));
+    throw new TypeError(`${place}.names has "${unknown}", which "names" lacks${hint}`);
+  }
 }
 
 function checkCase(names: Names): void {

@@ -132,6 +132,8 @@ export interface ProgramEntry extends Omit<ProgramOptions, "command"> {
   userGroups?: readonly string[];
   /** With `"users": "image"`: its host name. */
   hostname?: string;
+  /** With `image`: limits what it can connect to. */
+  network?: { readonly names?: readonly string[]; readonly outbound?: boolean };
   /** With `image`: replaces `ENTRYPOINT`, and drops `CMD`. */
   entrypoint?: string | readonly string[];
   /** With `image`: the secrets that replace `${NAME}` in its commands and variables. */
@@ -912,6 +914,24 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     expected: 'a host name of at most 64 characters, like "mail.example.com"',
     description: 'With `"users": "image"`: the host name that it sees as its own.',
     whenAbsent: "the application's name",
+    isApplicationOnly: true,
+  },
+  network: {
+    schema: { type: "object" },
+    expected: 'an object like {"names": ["db"], "outbound": false}',
+    description: "With `image`: limits what it can connect to.",
+    fields: {
+      names: {
+        ...strings('an array of host names, like ["db"]'),
+        description: "The entries of the application's `names` that it gets.",
+        whenAbsent: "all",
+      },
+      outbound: {
+        ...BOOLEAN,
+        description: "Whether it can connect to more than its names and private ports.",
+        default: true,
+      },
+    },
     isApplicationOnly: true,
   },
   mounts: {

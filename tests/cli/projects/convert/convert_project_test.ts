@@ -254,7 +254,7 @@ testRows([
     noted: /^Note: machine-learning \(expose\): .*add expose: \[PORT\]/m,
   },
   {
-    name: "a volume's or network's own name gets a note, unlike the parser's default",
+    name: "a volume's own name gets a note, unlike the parser's default",
     services: {
       web: { volumes: [volume("a", "/a"), volume("b", "/b")], networks: { n: {} }, expose: ["80"] },
     },
@@ -262,7 +262,7 @@ testRows([
       volumes: { a: { name: "shop_a" }, b: { name: "media" } },
       networks: { n: { name: "x" } },
     },
-    noted: /^Note: networks.name: .*\nNote: web \(volumes.name\): the name media .* is b,.*$/,
+    noted: /^Note: web \(volumes.name\): the name media .* is b,.*$/,
   },
   {
     name: "restart limits, a job's retries and copies, and tmpfs get notes",

@@ -148,9 +148,38 @@ async function askLoginService(): Promise<void> {
   assertEquals(await response.text(), "hello ada");
 }
 
+/** The checks of two programs fetch the same addresses, and only one program has `network`. */
+async function limitNetwork(): Promise<void> {
+  const options = { hostname: "192.0.2.1", port: 0, onListen() {} };
+  await using outside = Deno.serve(options, () => new Response("outside"));
+  const urls = ["app:8000", "front", "10.254.252.2", `192.0.2.1:${outside.addr.port}`];
+  const script = urls.map((url) => `wget -S -O- ${url} 2>&1 | grep -c "^ *HTTP/1"`).join("; ");
+  const expecting = (answers: string) => ({
+    command: "httpd -f",
+    listen: 80,
+    ports: [80],
+    healthcheck: `echo $(${script}) | tee /dev/stderr | grep -x "${answers}"`,
+    startTimeoutMs: 30_000,
+    minHealthyMs: 0,
+    on: { name: "ada" },
+  });
+  await deploy("pair", {}, {
+    names: {
+      app: { program: "app/main", ports: [8000] },
+      front: { program: "front/main", ports: [80] },
+    },
+    programs: {
+      open: expecting("1 1 1 1"),
+      closed: { ...expecting("1 0 0 0"), network: { names: ["app"], outbound: false } },
+    },
+  });
+  await muster("undeploy", "pair");
+}
+
 await publishPorts();
 await deploy("front", {
   env: { SERVERS: FRONT },
+  ports: [80],
   listen: 80,
   http: { port: 8080, forward: false },
   on: { name: "ada" },
@@ -165,5 +194,6 @@ const on = { name: "bob" };
 await underRequests("to another member", () => deployApp({ on }));
 await underRequests("across members", () => deployApp({ on }));
 await askLoginService();
+await limitNetwork();
 await underRequests("stopping first", () => deployApp({ on, replace: "stop-first" }));
 for (const node of cluster.nodes.toReversed()) await cluster.leave(node);

@@ -9,7 +9,7 @@ const CONFIG = new URL("../../../../deno.json", import.meta.url).pathname;
 /** Published ports stay in a network of their own, and the nodes end with the script. */
 const ISOLATED = [
   ["unshare", "-rnpf", "--kill-child", "--mount-proc"],
-  ["sh", "-c", 'ip link set lo up && "$@"', "sh"],
+  ["sh", "-c", 'ip link set lo up && ip address add 192.0.2.1 dev lo && "$@"', "sh"],
   ["unshare", "--map-user=1000", "--map-group=1000"],
 ].flat();
 

@@ -32,6 +32,21 @@ function addressOf({ isOwn }: NamedHost, index: number): string {
   return isOwn ? OWN_ADDRESS : `${PREFIX}.${index + 1}`;
 }
 
+/** All that a closed sandbox may reach is on its loopback device, where pasta forwards it. */
+const CLOSING_RULES = `table ip muster_closed {
+  chain outbound {
+    type filter hook output priority 0
+    oifname != "lo" meta l4proto tcp reject with tcp reset
+    oifname != "lo" drop
+  }
+}`;
+
+/** Refuses outbound traffic in a new network namespace, if it `isClosed`. */
+export function closingScript({ isClosed }: OwnNetwork): string {
+  if (!isClosed) return "";
+  return `printf '%s\\n' ${shellQuoted(CLOSING_RULES)} >rules.nft\nnft -f ./rules.nft`;
+}
+
 /** Sets up the addresses and their translation in a new network namespace. */
 export function translationScript(network: OwnNetwork): string {
   const hosts = network.hosts?.() ?? [];

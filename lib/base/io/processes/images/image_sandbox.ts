@@ -21,7 +21,7 @@ import { shellLine } from "../shell_words.ts";
 import { Bridges, LOOPBACK } from "./bridges.ts";
 import { entryOf, NOT_FOUND } from "./entry.ts";
 import { CREATE_FIFOS, innerLaunches } from "./exec_shell.ts";
-import { hostsScript, translationScript } from "./host_names.ts";
+import { closingScript, hostsScript, translationScript } from "./host_names.ts";
 import { hostShell, HostTools, SYSTEM_PATH } from "./host_tools.ts";
 import {
   awaitScript,
@@ -230,6 +230,7 @@ kill -TERM 0
 ${remove} || { sleep 1; ${remove}; }
 kill -KILL 0`,
       MUSTER_ENTER: `set -e
+${created ? closingScript(created) : ""}
 ${created ? `${configureScript(created)}\n${translationScript(created)}\necho >&6` : ""}
 ${root.prepare}
 ${pool ? OPEN_INNER_NAMESPACE : `printf ${shellQuoted(filter)} >seccomp; exec 7<seccomp`}

@@ -12,6 +12,7 @@ import {
   type Application,
   foreignSyntaxFaults,
   hasMigration,
+  limitsNetwork,
   needsIsolation,
   usedImagesOf,
   usesEtcd,
@@ -168,6 +169,7 @@ export class ReleaseChecks {
   async plan(apps: Records, proposal: Proposal): Promise<Planned> {
     const { kind, application, volumeOn, assumedSecrets } = proposal;
     const dependencies = this.#dependencies;
+    if (limitsNetwork(application)) await dependencies.version.require(9, 'A program\'s "network"');
     // `check` reads the secrets to learn which project owns the name of an undeployed application.
     if (!isDeployed(proposal.before)) await dependencies.secrets?.refresh();
     const checked = this.check(apps, proposal);
