@@ -318,6 +318,8 @@ export interface AppRecord {
   readonly volumes?: VolumeRecords;
   /** Set while the live release has `standby`. */
   readonly standby?: StandbyRecord | null;
+  /** The last failover of a standby that has ended. The old holder may still have its files. */
+  readonly pastFailover?: StandbyFailover;
   /** The digest of the image that was live at the last undeploy, and so has written `volumes`. */
   readonly undeployedDigest?: string | null;
   /** The same for the programs that had their own image. */

@@ -72,9 +72,18 @@ function exclusionReason({ kind }: VolumeRecord, { backup }: VolumeOptions): str
   return backup === false ? 'it has "backup": false' : undefined;
 }
 
-/** Whether the schedule calls for a run. So does a clock that was set back. */
-export function isRunDue({ settings, last }: BackupRecord, now: Millis): boolean {
+/**
+ * Whether the schedule calls for a run. So does a clock that was set back, and a database that has
+ * moved to a server, since a cluster that is recovered from an earlier run uses its old data.
+ */
+export function isRunDue(
+  { settings, last }: BackupRecord,
+  apps: readonly AppRecord[],
+  now: Millis,
+): boolean {
   if (settings === null || last === null) return settings !== null;
+  const movedAt = apps.flatMap(({ redirect }) => redirect?.since ?? []);
+  if (movedAt.some((at) => last.startedAt < at && at <= now)) return true;
   const isRetryDue = last.state === "failed" && now - last.endedAt >= FAILED_RUN_PAUSE_MS;
   return isRetryDue || Math.abs(now - last.startedAt) >= settings.everyMs;
 }

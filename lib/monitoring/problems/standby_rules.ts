@@ -7,6 +7,8 @@ import {
   failoverText,
   hasCurrentCopy,
   keptCauseOf,
+  leftCopyOf,
+  missedWritesText,
   returnedCopyOf,
   standbyText,
   type StandbyView,
@@ -87,10 +89,12 @@ export function* returnedCopyAdvice({ volumes = [] }: AppView): Iterable<Fault> 
 
 function keptFilesSentences(volume: VolumeView): string[] {
   const { name } = volumeSubject(volume);
-  const { standby, previousCopies = [] } = volume;
+  const { standby, pastFailover, previousCopies = [] } = volume;
+  const failover = standby?.failover ?? pastFailover;
   const mayDelete = hasCurrentCopy(volume);
   const returned = returnedCopyOf(volume);
-  const sentences = returned ? [returned.text] : [];
+  const sentences = [returned, leftCopyOf(volume)]
+    .flatMap((copy) => copy ? missedWritesText(volume, copy) : []);
   if (returned && mayDelete) {
     const flags = ["--node", returned.member.name, "--copy", returned.id];
     sentences.push(`Then run ${command("volume", "delete", name, ...flags)} to free the space`);
@@ -98,7 +102,7 @@ function keptFilesSentences(volume: VolumeView): string[] {
   // Other directories that were set aside before the last failover, the only one on record. Their
   // ids give no cause, unlike those of rounds that the standby kept, which another rule reports.
   const earlier = previousCopies.filter(({ id, member }) =>
-    keptCauseOf(id) === undefined && timeOfCopyId(id) < (standby?.failover?.at ?? 0) &&
+    keptCauseOf(id) === undefined && timeOfCopyId(id) < (failover?.at ?? 0) &&
     !(id === returned?.id && member.id === returned.member.id)
   ).map(({ member, directory }) => `${directory} on ${member.name}`);
   if (earlier.length > 0) {

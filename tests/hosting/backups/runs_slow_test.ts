@@ -4,9 +4,11 @@
  * lists them.
  */
 import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import { existsSync } from "node:fs";
 import type { TaskResults } from "../../../lib/hosting/backups/protocol/mod.ts";
 import { runsOf } from "../../../lib/hosting/backups/repository/mod.ts";
 import { inFolder } from "../../support/in_folder.ts";
+import { poll } from "../../support/polling.ts";
 import { BackupSite, NEEDS_RESTIC } from "./backup_site.ts";
 
 Deno.test(
@@ -120,5 +122,19 @@ Deno.test(
           assertEquals(Deno.readTextFileSync(page), "text");
         },
       );
+
+      await t.step("a run that an undeploy overtakes is repeated", async () => {
+        await site.deploy("blog", 1);
+        const [begun, held] = [`${folder}/begun`, `${folder}/held`];
+        Deno.writeTextFileSync(held, "");
+        site.replaceCommands({
+          backup: `touch ${begun}; while [ -e ${held} ]; do sleep 0.1; done; exec restic "$@"`,
+        });
+        const running = site.ok("backups run");
+        await poll("the state is being stored", () => existsSync(begun));
+        await site.ok("undeploy blog");
+        Deno.removeSync(held);
+        assertMatch(await running, /is complete/);
+      });
     }),
 );

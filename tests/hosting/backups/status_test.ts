@@ -53,9 +53,13 @@ Deno.test("the status and metrics give each volume's age, and reasons only to op
 });
 
 Deno.test("a run is due after its interval, sooner after a failure, and if the clock goes back", () => {
-  const dueAt = (given: BackupRecord) =>
-    [-600, 5, 6, 59, 60].filter((minutes) => isRunDue(given, minutes * MINUTE_MS));
+  const dueAt = (given: BackupRecord, all = apps) =>
+    [-600, 5, 6, 59, 60].filter((minutes) => isRunDue(given, all, minutes * MINUTE_MS));
   assertEquals(dueAt(unset), []);
   assertEquals(dueAt(record), [-600, 60]);
   assertEquals(dueAt({ ...record, last: { ...last, state: "failed" } }), [-600, 6, 59, 60]);
+  // A cluster that is recovered from a run before a database's move would use the old data.
+  const movedAt = (minutes: number) => [{ redirect: { since: minutes * MINUTE_MS } } as AppRecord];
+  assertEquals(dueAt(record, movedAt(6)), [-600, 6, 59, 60]);
+  assertEquals(dueAt(record, movedAt(-1)), [-600, 60]);
 });

@@ -15,7 +15,9 @@ import sys
 import unittest
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
+import files
 import plain_server
 from layout import VOLUME, Failure, data_major
 from links import catalog
@@ -37,8 +39,8 @@ def setUpModule() -> None:
 def request(scripts: dict[str, bytes] | None = None, **changes: Any) -> bytes:
     service = {"user": "postgres", "password": PASSWORD, "database": "postgres", "extensions": []}
     service = {**service, "encoding": "UTF-8", "locale": "en_US.utf8", **changes}
-    files = (scripts or {}).items()
-    listed = [{"name": name, "encoded": base64.b64encode(text).decode()} for name, text in files]
+    texts = (scripts or {}).items()
+    listed = [{"name": name, "encoded": base64.b64encode(text).decode()} for name, text in texts]
     return json.dumps({"service": service, "scripts": listed}).encode()
 
 
@@ -83,7 +85,9 @@ class Services(unittest.TestCase):
         apply("initialize", {"a.sql": b"INSERT INTO t VALUES (2)"}, password="changed-secret")
         self.assertEqual(sql(url(password="changed-secret"), "TABLE t"), [(1,)])
         self.assertRaisesRegex(OperationalError, "authentication failed", connect, url())
-        self.assertRaisesRegex(Failure, "would overwrite.*muster volume delete", apply, "receive")
+        self.assertRaisesRegex(
+            Failure, "data in postgres, .*pg_dump.*volume delete", apply, "receive"
+        )
         self.assertRaisesRegex(Failure, "set up for postgres", apply, "update", user="other")
         self.assertNotRegex(Path("server.log").read_text(), "sswörd|changed-secret")
 
@@ -218,6 +222,19 @@ ALTER TABLE s.mine OWNER TO reader;
             outcome = apply(mode, {"a.sql": b"DROP TABLE t"}, user="mover", database="moved")
             self.assertEqual(outcome, {"isJustComplete": mode == "update"})
         self.assertEqual(sql(url("moved", "mover"), "TABLE t"), [(1,)])
+
+    def test_a_server_that_holds_nothing_takes_a_move(self) -> None:
+        apply("initialize")
+        apply("receive")
+        self.assertRaisesRegex(Failure, "move of data", apply, "initialize")
+
+    def test_the_files_of_a_service_suit_no_other_server(self) -> None:
+        marker = files.SUPERUSER_FILE
+        marker.write_text(files.USER)
+        self.addCleanup(marker.unlink)
+        files.check_superuser()
+        with mock.patch.object(files, "USER", "postgres"):
+            self.assertRaisesRegex(Failure, "from a Compose file", files.check_superuser)
 
     def test_other_encodings(self) -> None:
         for encoding, locale in (("LATIN1", "de_DE"), ("SQL_ASCII", "en_US.utf8")):

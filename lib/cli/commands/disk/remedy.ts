@@ -3,6 +3,7 @@ import { shellWord } from "../../../base/core/mod.ts";
 import {
   type DiskRow,
   hasCurrentCopy,
+  leftCopyOf,
   returnedCopyOf,
   type VolumeView,
 } from "../../../hosting/apps/protocol/mod.ts";
@@ -16,6 +17,8 @@ export interface Remedy {
   /** What else to do, or why there is no command. */
   readonly note?: string;
 }
+
+const MISSED_WRITES = "may have writes that a failover missed";
 
 /** What a remedy depends on besides its row. */
 export interface Situation {
@@ -100,7 +103,7 @@ function previousRemedy(row: DiskRow, situation: Situation): Remedy {
   const remedy = deleting(`muster volume delete ${row.apps[0]}/${row.name} ${flags}`);
   const hasMissedWrites = viewsOf(row, situation)
     .some((view) => returnedCopyOf(view)?.member.id === situation.member.id);
-  return hasMissedWrites ? { ...remedy, note: "may have writes that a failover missed" } : remedy;
+  return hasMissedWrites ? { ...remedy, note: MISSED_WRITES } : remedy;
 }
 
 function volumeRemedy(row: DiskRow, situation: Situation): Remedy {
@@ -111,8 +114,8 @@ function volumeRemedy(row: DiskRow, situation: Situation): Remedy {
   const state = view?.copies.find((copy) => copy.member.id === member.id)?.state;
   const deletion = `muster volume delete ${app}/${name}`;
   if (state === "old") {
-    return lastCopyRemedy(row, situation) ??
-      { ...deleting(`${deletion} ${here}`), note: "an old copy" };
+    const note = view && leftCopyOf(view)?.member.id === member.id ? MISSED_WRITES : "an old copy";
+    return lastCopyRemedy(row, situation) ?? { ...deleting(`${deletion} ${here}`), note };
   }
   // A copy that the master does not count as current may still be the only one, and be waiting for
   // `muster volume adopt`. So suggest no deletion.

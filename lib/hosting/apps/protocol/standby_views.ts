@@ -5,7 +5,13 @@
  */
 import { formatAge, isoTime } from "../../../base/core/mod.ts";
 import { keptCauseOf } from "./kept_rounds.ts";
-import type { PreviousCopyView, StandbyFailover, StandbyView, VolumeView } from "./volume_views.ts";
+import type {
+  PreviousCopyView,
+  StandbyFailover,
+  StandbyView,
+  VolumeCopyView,
+  VolumeView,
+} from "./volume_views.ts";
 
 const STATES: Readonly<Record<StandbyView["state"], string>> = {
   "ready": "is ready",
@@ -26,9 +32,10 @@ export function standbyText({ member, state, ageMs, awaitsHosts }: StandbyView):
 }
 
 /** What a failover may have lost, as a sentence. */
-export function failoverText(app: string, { from, to, lostSince }: StandbyFailover): string {
+export function failoverText(app: string, { from, to, lostSince, loss }: StandbyFailover): string {
+  const cause = loss === undefined ? "" : `. The cause was that the files on ${from} ${loss}`;
   return `${app} has failed over from ${from} to its asynchronous standby on ${to}: writes since ` +
-    `${isoTime(lostSince)} may be missing, and so may data that its programs had not saved`;
+    `${isoTime(lostSince)} may be missing, and so may data that its programs had not saved${cause}`;
 }
 
 /** The files that the old holder set aside when it returned after the last failover. */
@@ -41,17 +48,34 @@ export interface ReturnedCopy extends PreviousCopyView {
 
 /** Finds the old holder's files among a volume's previous copies. */
 export function returnedCopyOf(volume: VolumeView): ReturnedCopy | undefined {
-  const { app, name, standby, previousCopies = [] } = volume;
-  if (standby?.failover === undefined) return undefined;
-  const { from, lostSince } = standby.failover;
+  const { standby, pastFailover, previousCopies = [] } = volume;
+  const { from, lostSince = Infinity } = standby?.failover ?? pastFailover ?? {};
   // The time in the copy's id and `lostSince` are comparable: both are by the old holder's clock.
   const copy = previousCopies.findLast(({ member, id }) =>
     member.name === from && keptCauseOf(id) === undefined && timeOfCopyId(id) >= lostSince
   );
-  if (copy === undefined) return undefined;
-  const text = `${from} may have writes to ${app}/${name} that the asynchronous standby missed: ` +
-    `copy what you need from ${copy.directory} on that host`;
-  return { ...copy, at: timeOfCopyId(copy.id), text };
+  return copy && { ...copy, at: timeOfCopyId(copy.id), text: missedWritesText(volume, copy) };
+}
+
+/** A sentence that says how to get the writes that a failover missed from the old holder's files. */
+export function missedWritesText(
+  { app, name }: VolumeView,
+  { member, directory }: Pick<VolumeCopyView, "member" | "directory">,
+): string {
+  return `${member.name} may have writes to ${app}/${name} that the asynchronous standby missed: ` +
+    `copy what you need from ${directory} on that host`;
+}
+
+/**
+ * The old holder's files, if it has not set them aside: its disk refuses that, or the application
+ * had no standby any more when it returned.
+ */
+export function leftCopyOf(volume: VolumeView): VolumeCopyView | undefined {
+  const { standby, pastFailover, copies, movedAt } = volume;
+  const { from } = standby?.failover ?? pastFailover ?? {};
+  // A later move leaves an old copy too, which lacks nothing.
+  if (movedAt !== undefined) return undefined;
+  return copies.find(({ member, state }) => member.name === from && state === "old");
 }
 
 /** The time in the id of a previous copy, in Unix milliseconds; `NaN` if it is undated. */

@@ -94,6 +94,8 @@ export interface StandbyView {
 export interface StandbyFailover extends Failover {
   /** Writes after this moment may be missing. In Unix milliseconds, by the old holder's clock. */
   readonly lostSince: number;
+  /** What the old holder has reported of its files, such as `are missing`, if it still answered. */
+  readonly loss?: string;
 }
 
 /** A member's directory for a volume. */
@@ -145,6 +147,8 @@ export interface VolumeView {
   readonly replication?: ReplicationView;
   /** Set for each default volume of a live release with `standby`. It is the same for all. */
   readonly standby?: StandbyView;
+  /** Without `standby`: the last failover from when it had one. */
+  readonly pastFailover?: StandbyFailover;
   /** The name of the member that it is being moved to. */
   readonly movingTo?: string;
   /** Why the last move failed. */

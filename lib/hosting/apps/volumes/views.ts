@@ -29,7 +29,7 @@ export function volumeViews(
   hosts: readonly VolumeHost[],
   standby?: StandbyView,
 ): VolumeView[] {
-  const app = record.name;
+  const { name: app, pastFailover } = record;
   const live = releaseOf(record, record.live)?.application;
   const holders = holdersOf(record, live).map(({ id }) => id);
   const found = hosts.flatMap(({ copies = [], previous = [] }) => [...copies, ...previous])
@@ -76,6 +76,7 @@ export function volumeViews(
       ...volume?.moved && volume.moved.epoch === volume.epoch && { movedAt: volume.moved.at },
       ...problem && { problem },
       ...standby && options && kind === "single" && { standby, ...promotionOf(record) },
+      ...!standby && kind === "single" && pastFailover && { pastFailover },
       ...volume?.copies && replicationOf(record, name, volume.copies, hosts, options !== undefined),
       ...replacement?.problem && { problem: `its restore is stuck: ${replacement.problem}` },
     };
@@ -157,7 +158,7 @@ function replicationOf(
     if (hasBegun || copies.length === 0) {
       const wait = mayRecover ? " Wait a minute: that is normal during a failover or restart." : "";
       const problem =
-        `it has no primary.${wait} Only if the latest copies are lost for good, ${advice}`;
+        `no copy accepts writes.${wait} Only if the latest copies are lost for good, ${advice}`;
       return { replication, problem };
     }
     const problem = "its first copy is not the primary yet";

@@ -41,6 +41,8 @@ type Inventory = Omit<Manifest, "missed" | "notes">;
 
 /** Stores the parts of one run. Any but the state may fail, which makes the run partial. */
 export class RunContents {
+  /** Whether it has missed a part of an application that had changed since the state was stored. */
+  isOvertaken = false;
   readonly #session: Session;
   readonly #run: Pick<Run, "number" | "startedAt">;
   readonly #previous: Run | undefined;
@@ -52,8 +54,8 @@ export class RunContents {
   /** How many volumes the last interim manifest has. */
   #interimVolumes = 0;
   readonly #notes: string[] = [];
-  /** The applications that were being restored when the run began. */
-  #restoring: readonly string[] = [];
+  /** The applications in the state that it has stored. */
+  #apps: ReadonlyMap<string, AppRecord> = new Map();
 
   /** The releases of `previous` are reused, unless they have changed. */
   constructor(session: Session, run: Pick<Run, "number" | "startedAt">, previous: Run | undefined) {
@@ -69,12 +71,16 @@ export class RunContents {
     const session = this.#session;
     const { state, backends, certificates } = session.dependencies;
     const { apps, secrets } = await session.whenUnlocked(() => this.#saveState());
-    this.#restoring = apps.filter(({ pause }) => pause?.restore).map(({ name }) => name);
+    this.#apps = new Map(apps.map((record) => [record.name, record]));
     await this.#discardFetched();
     const members = await this.#members();
     const live = apps.filter(({ live }) => live !== null);
     for (const record of live) {
-      await this.#attempt(releasePart(record.name), (part) => this.#saveRelease(part, record));
+      await this.#attempt(
+        record.name,
+        releasePart(record.name),
+        (part) => this.#saveRelease(part, record),
+      );
     }
     for (const { name } of apps.filter(rolloutOf)) {
       this.#notes.push(`${name} was in a rollout: its volumes may be ahead of its live release`);
@@ -185,7 +191,11 @@ export class RunContents {
       const queue = own.map((each) => ({
         hasCommand: Boolean(backupCommandOf(each.options)),
         save: (isConcurrent: boolean) =>
-          this.#attempt(partOf(each), (part) => this.#saveVolume(part, each, isConcurrent)),
+          this.#attempt(
+            each.app,
+            partOf(each),
+            (part) => this.#saveVolume(part, each, isConcurrent),
+          ),
       }));
       return saveInTurn(clock, queue, CONCURRENT_COMMANDS, onSlow);
     }));
@@ -218,7 +228,7 @@ export class RunContents {
     const record = (await driver.read()).get(app);
     // A later restore must not take a half-restored project for a whole one. It returns databases
     // to the time at which the run began, so that time counts too.
-    if (record?.pause?.restore || this.#restoring.includes(app)) {
+    if (record?.pause?.restore || this.#apps.get(app)?.pause?.restore) {
       throw new Error("its project is being restored");
     }
     const release = record?.live?.release ?? 0;
@@ -244,8 +254,9 @@ export class RunContents {
     return manifest;
   }
 
-  /** Stores one part, and records the outcome. Returns the error message if it failed. */
+  /** Stores a part of `app`, and records the outcome. Returns the error message if it failed. */
   async #attempt(
+    app: string,
     part: string,
     save: (part: string) => Promise<Saved>,
   ): Promise<string | undefined> {
@@ -256,6 +267,8 @@ export class RunContents {
       if (note !== undefined) this.#notes.push(reasonOf(`In ${part}, ${note}`));
     } catch (error) {
       this.#miss(part, ClusterError.from(error));
+      const current = this.#session.dependencies.apps.records.get(app);
+      this.isOvertaken ||= layoutOf(current) !== layoutOf(this.#apps.get(app));
     }
     return this.#missed.get(part);
   }
@@ -268,6 +281,12 @@ export class RunContents {
     const { cluster } = this.#session.dependencies;
     return [format, ...tagsOf({ cluster, run: this.#run.number, part, ...more })];
   }
+}
+
+/** A string that changes when an application's parts come, go or move, or a pause begins. */
+function layoutOf(record: AppRecord | undefined): string {
+  const volumes = Object.values(record?.volumes ?? {}).map(({ id, epoch }) => [id, epoch]);
+  return JSON.stringify([record?.live?.release, record?.pause?.id, volumes]);
 }
 
 function partOf({ app, name }: RecordedVolume): string {

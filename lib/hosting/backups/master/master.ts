@@ -121,7 +121,8 @@ export class BackupMaster {
     if (dependencies.hold.isHeld) return this.#recovery.next();
     // An archive (a volume's log files) may ask for a run because it has no backup to be replayed
     // on. Unlike a scheduled run, that one is not postponed while a member is being drained.
-    const isScheduled = isRunDue(record, dependencies.node.ports.clock.wallTime()) &&
+    const apps = [...dependencies.apps.records.values()];
+    const isScheduled = isRunDue(record, apps, dependencies.node.ports.clock.wallTime()) &&
       !this.#drainWait.shouldWait(record);
     switch (isScheduled ? "run" : dependencies.archives.takeTask()) {
       case "run":

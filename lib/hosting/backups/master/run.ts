@@ -1,6 +1,6 @@
 import { ClusterError, sleep } from "../../../base/core/mod.ts";
 import { type BackupRecord, scheduleOf } from "../backups_table.ts";
-import { KEPT_ANCESTORS, REPORTED_PARTS } from "../limits.ts";
+import { KEPT_ANCESTORS, PAUSE_WAIT_MS, REPORTED_PARTS, RUN_ATTEMPTS } from "../limits.ts";
 import type { RunReport, TaskResults } from "../protocol/mod.ts";
 import {
   historyOf,
@@ -17,12 +17,17 @@ import { expiryOf, prune } from "./deletion.ts";
 import { type BackupsDependencies, Session, storedRepository, wallTime, write } from "./session.ts";
 import type { Task } from "./tasks.ts";
 
-/** Makes a run, reports it, and deletes the runs that are no longer kept. */
+/**
+ * Makes a run, reports it, and deletes the runs that are no longer kept. If a deploy or an undeploy
+ * takes a part away meanwhile, that run stays partial and unreported, and another follows.
+ */
 export async function backUp(
   dependencies: BackupsDependencies,
   task: Task,
+  attempt = 1,
 ): Promise<TaskResults["run"]> {
   const { cluster, table, hold } = dependencies;
+  await awaitDatabaseMoves(dependencies, task);
   const { settings, lineage, damaged } = (await table.read()).record;
   if (hold.isHeld) {
     throw new ClusterError(
@@ -52,6 +57,9 @@ export async function backUp(
     }
     const contents = new RunContents(session, running, damaged[0] ? undefined : previous);
     const { missed, leftOut, notes } = await contents.save({ ancestors, ...scheduleOf(settings) });
+    if (contents.isOvertaken && attempt < RUN_ATTEMPTS) {
+      return await backUp(dependencies, task, attempt + 1);
+    }
     // A base can be replayed only once the archive has reached its end.
     await dependencies.archives.flushAll(task.signal);
     const listing = await session.restic.listing((problem) => skipped = problem);
@@ -80,13 +88,22 @@ export async function backUp(
   return { ...last, ...pruneError && { pruneError } };
 }
 
+/** A deploy that moves a database pauses applications, which then run no `backup` command. */
+async function awaitDatabaseMoves({ apps }: BackupsDependencies, task: Task): Promise<void> {
+  const isCalm = () => apps.records.values().every(({ pause }) => !pause || pause.restore);
+  if (isCalm()) return;
+  task.tell("waiting for a deploy that moves a database");
+  await (await apps.onMaster()).driver.until(isCalm, PAUSE_WAIT_MS, task.signal);
+}
+
 /**
  * The start time of a new run, in whole seconds, as operators see it and pass it to `--at`. If the
  * last run began in the same second, this waits for the next, so that the two times differ.
  */
 async function startTime(dependencies: BackupsDependencies, { signal }: Task): Promise<number> {
   const second = () => Math.floor(wallTime(dependencies) / 1_000) * 1_000;
-  while (second() === dependencies.table.copy.record.last?.startedAt && !signal.aborted) {
+  const { running, last } = dependencies.table.copy.record;
+  while (second() === (running ?? last)?.startedAt && !signal.aborted) {
     await sleep(dependencies.node.ports.clock, 1_000 - wallTime(dependencies) % 1_000, signal);
   }
   return second();

@@ -13,6 +13,8 @@ from layout import USER, Failure
 from links import catalog, extensions, logins
 from loading import temporary
 from loading.control import column, quote, session_in
+from loading.load import has_objects
+from loading.progress import listed
 from psycopg2.extensions import encrypt_password, make_dsn
 from sessions import TRANSIENT_ERRORS, UNLOGGED, connect
 
@@ -73,13 +75,9 @@ def receive(control: Any, service: Service) -> None:
     """Prepares for a move of data, which brings the databases and needs only the user."""
     recorded = progress.lock(control)
     if recorded is not None and recorded.phase == "done":
-        server = os.environ["MUSTER_APP"]
-        raise Failure(
-            "it already has data, which a move would overwrite. If no client has used that, as"
-            f" after an interrupted first deploy, run muster undeploy {server} and"
-            f" muster volume delete {server}/data, and deploy again"
-        )
-    if recorded is not None and recorded.phase == "initializing":
+        _check_unused(control, recorded)
+    if recorded is not None and recorded.phase != "receiving":
+        progress.write(control, recorded._replace(phase="initializing"))
         _discard(control)
     progress.write(control, Progress(service.user, service.database, "receiving"))
     _admit(control, service.user, service.password)
@@ -98,6 +96,19 @@ def update(control: Any, service: Service) -> None:
     extensions.check_available(control, service.extensions)
     _admit(control, service.user, service.password)
     _create_databases(control, service)
+
+
+def _check_unused(control: Any, recorded: Progress) -> None:
+    """Refuses unless the server has only its empty databases, as after an interrupted deploy."""
+    own = (recorded.database, "postgres")
+    used = [each for each in column(control, DATABASES) if each not in own or has_objects(each)]
+    if used:
+        server = os.environ["MUSTER_APP"]
+        raise Failure(
+            f"it already has data in {listed(used)}, which a move would overwrite. First save each"
+            f" with muster exec {server} -- pg_dump -Fc NAME > NAME.dump. Then delete them all with"
+            f" muster undeploy {server} and muster volume delete {server}/data, and deploy again"
+        )
 
 
 def _discard(control: Any) -> None:

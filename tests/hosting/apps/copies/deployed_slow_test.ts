@@ -149,7 +149,7 @@ Deno.test("a replicated volume stays usable through failovers, deploys and recov
       using open = await Deno.connect({ hostname: HOSTS.cat, port });
       assertMatch(await readChunk(open), /^copy1_/);
       write("primary", "12");
-      await untilStatus(/it has no primary/);
+      await untilStatus(/no copy accepts writes/);
       let waiting = Promise.resolve("");
       await secondsUntil("a client waits", async () => {
         waiting = greeting("ada");

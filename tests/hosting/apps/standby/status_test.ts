@@ -113,6 +113,25 @@ Deno.test("a failover says what may be missing, and where the old holder keeps i
   assert((await findings(world)).every(({ id }) => id !== kept.id));
 });
 
+Deno.test("a former holder's files and their fault are named, also without standby", async () => {
+  using world = await StandbyWorld.deployed();
+  await world.machines.fileSystem(1).remove("/data1/volumes/shop/files");
+  await world.protects(2, 3);
+  assertRun(await world.run("status"), 0, "The cause was that the files on node1 are missing");
+  await world.succeed("transfer", "node3");
+  world.process(2).kill();
+  await world.until(() => world.holder === 3, () => "no failover");
+  await world.machines.pass(20_000);
+  assertRun(await world.deploy({ version: "v2" }, { ...STANDBY_FILE, standby: undefined }), 0);
+  await world.boot(2);
+  await world.machines.pass(10_000);
+  const kept = (await findings(world)).find(({ id }) => id === "OLD_FILES_KEPT:shop/db");
+  assertMatch(
+    kept?.message ?? "",
+    /node2 may have writes .* from \/data2.*db.previous-\S+ on node1/,
+  );
+});
+
 Deno.test("the files of every failover are named, and kept while no other copy answers", async () => {
   using world = await StandbyWorld.deployed();
   const advice = async () =>

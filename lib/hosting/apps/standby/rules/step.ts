@@ -30,7 +30,7 @@ import { stepTakeover } from "./takeover.ts";
  * master must call this for every version of a record before it advances a rollout.
  */
 export function stepStandby(record: AppRecord, observed: StandbyObserved): AppRecord {
-  if (!isWanted(record)) return record.standby ? { ...record, standby: null } : record;
+  if (!isWanted(record)) return withoutStandby(record);
   const standby = currentStandby(record);
   if (standby === undefined) return beginGeneration(record, observed);
   for (const rule of [followMigration, stepHandover, stepTakeover, chooseMember]) {
@@ -69,6 +69,12 @@ function isWanted(record: AppRecord): boolean {
     releaseOf(record, rollout.to)?.application.standby !== undefined;
 }
 
+function withoutStandby(record: AppRecord): AppRecord {
+  if (!record.standby) return record;
+  const { failover: pastFailover } = record.standby;
+  return { ...record, standby: null, ...pastFailover && { pastFailover } };
+}
+
 /** Starts over with the volumes as they are recorded now, once they are all on one member. */
 function beginGeneration(record: AppRecord, observed: StandbyObserved): AppRecord {
   const [holder, ...others] = holdersOf(record, releaseOf(record, record.live)?.application);
@@ -77,7 +83,7 @@ function beginGeneration(record: AppRecord, observed: StandbyObserved): AppRecor
   if (record.standby && mayStillWrite(record.standby, holder, observed)) {
     return withoutPromotion(record);
   }
-  const { member, failover } = record.standby ?? {};
+  const { member, failover = record.pastFailover } = record.standby ?? {};
   const isKept = member !== undefined && member.id !== holder.id &&
     observed.host(member.id).isPresent;
   return withStandby(record, {

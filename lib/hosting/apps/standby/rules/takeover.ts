@@ -45,7 +45,14 @@ export function stepTakeover(
     return withStandby(record, { ...standby, takeover: undefined, failure });
   }
   const { wallTime: at } = observed;
-  const failover = { at, from: holder.name, to: member.name, lostSince: round.capturedAt };
+  const loss = observed.report?.loss;
+  const failover = {
+    at,
+    from: holder.name,
+    to: member.name,
+    lostSince: round.capturedAt,
+    ...loss && { loss },
+  };
   return promote(record, standby, member, { hasRound: false, isEligible: false, failover });
 }
 
