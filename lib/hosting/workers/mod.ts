@@ -32,7 +32,7 @@ export type * from "./program_options.ts";
 export type { ForwardAuthOptions, HttpOptions, Move, Relay, RelayHold } from "../web/mod.ts";
 export type { WorkerProtocol } from "./supervision/mod.ts";
 export type { ReadPlans } from "./programs/mod.ts";
-export { SERVING_SERVICE, type ServingRequest } from "./system_services.ts";
+export { SERVING_SERVICE, type ServingRequest, type SharedOrder } from "./system_services.ts";
 export type * from "./views.ts";
 export * from "./workers.ts";
 export { proxySecretsOf, withoutProxySecrets } from "./proxy_secrets.ts";

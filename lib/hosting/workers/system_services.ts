@@ -105,10 +105,13 @@ export type ServingRequest = RequestOf<typeof SERVING_SERVICE>;
 /** Its reply. */
 export type ServingReply = Awaited<ReturnType<(typeof SERVING_SERVICE)["call"]>>;
 
-/** An operator's `stop` or `start` for all members, and when it was given, in Unix milliseconds. */
+/** An operator's `stop` or `start` for all members. */
 export type SharedOrder = {
+  /** The program's full name. */
   readonly program: string;
+  /** Whether it is a `stop`. */
   readonly isStopped: boolean;
+  /** When it was given, in Unix milliseconds. */
   readonly at: number;
 };
 
