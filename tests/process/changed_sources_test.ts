@@ -87,7 +87,7 @@ Deno.test("a member preloads the master's code for deploys if another accepts th
   await inFolder(async (folder) => {
     copyProgram(folder);
     append(`${folder}/lib/hosting/apps/master/mod.ts`, ANNOUNCE);
-    const flags = [...FOUND, "--deploys", "--isolate=false", "--data", `${folder}/data`];
+    const flags = [...FOUND, "--deploys", "--insecure", "--data", `${folder}/data`];
     const host = await startFrom(TOP, flags, "--allow-all");
     const { node } = await startFrom(folder, ["--clusterip", host.address]);
     await node.printed(/^preloaded$/m).finally(() => Promise.all([node.kill(), host.node.kill()]));
