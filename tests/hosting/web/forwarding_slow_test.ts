@@ -96,6 +96,16 @@ test("with affinity, all members send a client to the same worker", async () => 
   assertEquals([...all].sort(), ["200 b", "200 c1", "200 c2"]);
 });
 
+test("a request that expects 100 gets it although its body is empty, on any member", async () => {
+  await using worker = await startWorker("stored");
+  await using members = await startMembers([[worker.port], []]);
+  for (const { port } of members) {
+    using client = new RawClient(port, head("PUT /", "Expect: 100-continue", "Content-Length: 0"));
+    const text = await client.until("stored");
+    assertMatch(text, /^HTTP\/1.1 100 Continue\r\n\r\nHTTP\/1.1 200 (?![^]*close)/);
+  }
+});
+
 test("a POST goes to another member after a refusal, and never once it was sent", async () => {
   await using good = await startWorker(countBytes);
   await using dying = await startWorker((request) => request.socket.destroy());

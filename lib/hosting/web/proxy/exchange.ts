@@ -126,6 +126,8 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
     }
     if (head.path === "*") return this.#answer({ status: 200, reason: "OK" });
     if (head.hasBody) body.onReadable = () => this.#passBody();
+    // There is no body to refuse, but Java's client waits for the 100 all the same.
+    else this.#continue();
     this.#route(this.#startedAt);
     this.#countWaitingBody();
   }

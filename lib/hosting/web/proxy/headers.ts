@@ -102,7 +102,7 @@ export function readHead(request: ProxyRequest): RequestHead | string {
     hasBody,
     bodyBytes: length === undefined ? undefined : Number(length),
     isRepeatable: (method === "GET" || method === "HEAD") && !hasBody,
-    expectsContinue: hasBody && headers["expect"] !== undefined && httpVersion === "1.1",
+    expectsContinue: headers["expect"] !== undefined && httpVersion === "1.1",
     waitsForBody: hasBody && headers["expect"] === undefined,
   };
 }
