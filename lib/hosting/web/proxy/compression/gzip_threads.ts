@@ -5,6 +5,7 @@ import {
   GZIP_LONG_SLOTS,
   GZIP_SLOT_BYTES,
   GZIP_SLOTS,
+  GZIP_THREAD_FILES,
   GZIP_THREADS,
   GZIP_UNPACED_BYTES,
 } from "./limits.ts";
@@ -12,7 +13,8 @@ import { Turns } from "./turns.ts";
 
 /**
  * What a thread runs, as a string because the proxy may not read its own files. It gets the shared
- * memory first. Then it replaces each piece there with its blocks, and replies with their length.
+ * memory first. Then it replaces each piece there with its blocks, and replies with their length, or
+ * with the message of an error.
  */
 const SOURCE = `
   import { constants, deflateRawSync } from "node:zlib";
@@ -20,9 +22,13 @@ const SOURCE = `
   const options = { level: ${GZIP_LEVEL}, finishFlush: constants.Z_SYNC_FLUSH };
   self.onmessage = ({ data: memory }) => {
     self.onmessage = ({ data: [start, end] }) => {
-      const blocks = deflateRawSync(memory.subarray(start, end), options);
-      memory.subarray(start, start + ${GZIP_SLOT_BYTES}).set(blocks);
-      self.postMessage(blocks.length);
+      try {
+        const blocks = deflateRawSync(memory.subarray(start, end), options);
+        memory.subarray(start, start + ${GZIP_SLOT_BYTES}).set(blocks);
+        self.postMessage(blocks.length);
+      } catch (error) {
+        self.postMessage(String(error));
+      }
     };
   };`;
 
@@ -68,27 +74,29 @@ export class GzipThreads {
   }
 
   /**
-   * Starts the threads, unless they run or have failed. Call it before the first request: visitors
-   * may take every file descriptor, and Deno aborts the process if a new thread gets none.
+   * Starts the threads, unless they run or have failed. Deno aborts the process if a new thread gets
+   * no file descriptor, so it also waits while visitors have them all.
    */
   start(): void {
-    while (this.#threads.length < GZIP_THREADS && !this.#hasFailed) this.#startThread();
+    while (this.#threads.length < GZIP_THREADS && !this.#hasFailed && hasSpareFiles()) {
+      this.#startThread();
+    }
   }
 
   /**
    * Turns the parts of a piece, at most `GZIP_PIECE_BYTES` in all, into DEFLATE blocks (RFC 1951)
-   * that refer to no other piece. Without a free slot, the blocks hold the bytes as they are.
+   * that refer to no other piece. Without a slot or a thread, the blocks hold the bytes as they are.
    * `done` is never called synchronously.
    */
   deflate(parts: readonly Uint8Array[], done: Deflated): void {
-    const start = this.#free.pop();
+    this.start();
+    const start = this.#threads.length > 0 ? this.#free.pop() : undefined;
     if (start === undefined) return queueMicrotask(() => done(storedBlock(parts)));
     let end = start;
     for (const part of parts) {
       this.#memory.set(part, end);
       end += part.length;
     }
-    this.start();
     const thread = this.#threads.reduce((a, b) => b.jobs.length < a.jobs.length ? b : a);
     thread.jobs.push({ start, done });
     thread.worker.postMessage([start, end]);
@@ -102,6 +110,7 @@ export class GzipThreads {
 
   /** Turns compression off. No slot is reused, because an ending thread may still write to it. */
   #fail(reason: string): void {
+    if (this.#hasFailed) return;
     this.#warn(`a thread failed, so responses are no longer compressed: ${reason}`);
     this.#hasFailed = true;
     this.#free.length = 0;
@@ -116,6 +125,7 @@ export class GzipThreads {
     const thread: Thread = { worker: new Worker(url, { type: "module" }), jobs: [] };
     thread.worker.postMessage(this.#memory);
     thread.worker.onmessage = ({ data: length }) => {
+      if (typeof length === "string") return this.#fail(length);
       const job = thread.jobs.shift();
       if (job === undefined) return;
       this.#free.push(job.start);
@@ -126,6 +136,19 @@ export class GzipThreads {
       this.#fail(event.message);
     };
     this.#threads.push(thread);
+  }
+}
+
+/** Whether a thread's file descriptors are free. It opens sockets, since it may read no file. */
+function hasSpareFiles(): boolean {
+  using sockets = new DisposableStack();
+  try {
+    for (let count = 0; count < GZIP_THREAD_FILES; count++) {
+      sockets.use(Deno.listen({ hostname: "127.0.0.1", port: 0 }));
+    }
+    return true;
+  } catch (error) {
+    return (error as { code?: string }).code !== "EMFILE";
   }
 }
 

@@ -8,6 +8,8 @@ export const GZIP_PIECE_BYTES = 65_535;
 export const GZIP_GATHER_MS = 5;
 /** Threads that compress, each of about 20 MB: the event loop could not feed more. */
 export const GZIP_THREADS = 2;
+/** File descriptors that must be free before a thread starts, with a wide margin. */
+export const GZIP_THREAD_FILES = 32;
 /** Waiting pieces that make a thread busy: a few milliseconds. */
 export const GZIP_BUSY_PIECES = 8;
 /** Responses that wait for the threads, beyond which new ones stay plain: about 20 ms of work. */
