@@ -3,22 +3,29 @@
  * Compose. Each table maps an input to a phrase that its message must contain. `hunter2` stands for
  * a password, which no message may reveal.
  */
-import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
+import {
+  assert,
+  assertEquals,
+  assertRejects,
+  assertStringIncludes,
+  assertThrows,
+} from "@std/assert";
 import fc from "fast-check";
 import {
-  foreignSyntaxWarnings,
+  checkWrittenFile,
   readApplication,
   registryLoginFault,
 } from "../../lib/hosting/apps/config/mod.ts";
 import { parseLogin } from "../../lib/hosting/apps/images/skopeo.ts";
 import { DOUBTFUL_ADDRESSES, repositoryKind } from "../../lib/hosting/backups/protocol/mod.ts";
 import { secretWarnings } from "../../lib/cli/arguments/secret_warnings.ts";
+import { readServicesFile } from "../../lib/cli/startup/given_programs.ts";
 import { checkDestination } from "../../lib/cli/ssh/destination.ts";
 import { adviceFor, parseEnvFile, parseTypedAddress } from "../../lib/base/core/mod.ts";
 import { dialectOf } from "../../lib/base/io/databases/url.ts";
 import { loginWarnings } from "../../lib/hosting/secrets/login_warnings.ts";
 import { readLogins } from "../../lib/hosting/web/logins.ts";
-import { assertRun, DAEMON, DeployWorld } from "../hosting/apps/deploy_world.ts";
+import { assertRun, DeployWorld } from "../hosting/apps/deploy_world.ts";
 import { runWith } from "./played_member.ts";
 import { DESK } from "./simulated_machines.ts";
 
@@ -83,8 +90,24 @@ Deno.test("an error in services.json names its cause, and shows no secret", () =
   });
 });
 
-Deno.test("a valid value that looks like another tool's syntax is accepted with a warning", () => {
-  assertMessages((fields) => foreignSyntaxWarnings(withFields(fields)).join(), {
+Deno.test("a valid value that looks like another tool's syntax is refused", () => {
+  function faultOf(fields: string): string | undefined {
+    const file = { name: "a", programs: { b: { command: "c" } }, ...JSON.parse(`{${fields}}`) };
+    const application = readApplication(file);
+    try {
+      checkWrittenFile(file, application);
+      return undefined;
+    } catch (error) {
+      return (error as Error).message;
+    }
+  }
+  assertMessages(faultOf, {
+    '"volumes": {"db": {"path": "db.sqlite3"}}': "looks like a file",
+    '"volumes": {"db": {"path": "./var/App.DB"}}': "looks like a file",
+    '"volumes": {"a": {"path": ".db"}, "b": {"path": "conf.d"}, "c": {"path": "graph.db/"}}': "",
+    '"env": {"A": "${password}", "B": "$(op read hunter2)", "C": "${{ a }}"}': "in A, B, C,",
+    '"env": {"A": "${A}", "B": "${B}"}, "literalEnv": ["A"]': "in B,",
+    '"env": {"A": "$argon2id$v=19$m=64,t=3$SALT$HASH", "B": "x$AB9", "C": "$P$B12"}': "",
     '"volumes": {"data": {"path": "./data:/data"}}': "SOURCE:TARGET",
     '"image": "a", "volumes": {"data": {"path": "/data:ro"}}': ":MODE",
     '"volumes": {"data": {"path": "$HOME/data"}}': "not expanded",
@@ -93,12 +116,20 @@ Deno.test("a valid value that looks like another tool's syntax is accepted with 
     '"build": "."': '"dockerfile"',
     '"build": "./build.sh"': "",
   });
-  assertMessages((fields) => foreignSyntaxWarnings(withProgram(fields)).join(), {
+  assertMessages((fields) => faultOf(`"programs": {"b": {"command": "c", ${fields}}}`), {
     '"envFile": "~/.env"': "not expanded",
     '"cwd": "apps\\\\web"': "Windows",
     '"http": {"port": 80, "hosts": ["_"]}': 'leave out "hosts"',
     '"protocol": "none", "check": ["CMD-SHELL", "true"]': "only the command",
   });
+});
+
+Deno.test("a node's services file may not refer to a variable either", async () => {
+  const file = { programs: { a: { command: "a", env: { KEY: "${KEY}" } } } };
+  const read = (given: object) =>
+    readServicesFile("services.json", { readFile: () => Promise.resolve(JSON.stringify(given)) });
+  await assertRejects(() => read(file), Error, "programs.a.env refers to a variable in KEY");
+  assertEquals((await read({ ...file, literalEnv: ["KEY"] }))[0]?.env, { KEY: "${KEY}" });
 });
 
 Deno.test("a secret that looks wrongly pasted gets a warning, and an ordinary one none", () => {
@@ -222,10 +253,8 @@ Deno.test("CLI commands print the errors and warnings for pasted input", async (
   assertRun(await set("MUSTER_REGISTRY_LOGIN", "hunter2"), 2, "its user");
   assertRun(await world.run("secret", "list"), 0, "no secrets");
   assertRun(await set("KEY", '"hunter2" \r\n'), 0, "has quotes");
-  const file = { env: { A: "${B}" }, programs: { app: DAEMON } };
-  assertRun(await world.deploy({ version: "v1" }, file), 0, "not expanded");
   const volumes = { data: { path: "./data:/data" } };
-  assertRun(await world.deploy({ version: "v2" }, { ...file, volumes }), 1, "SOURCE:TARGET");
+  assertRun(await world.deploy({ version: "v1" }, { volumes }), 2, "SOURCE:TARGET");
 
   const token = `muster-1-${"0".repeat(64)}-a${"0".repeat(10)}-${"0".repeat(40)}`;
   const quoted = await runWith(["members", "--token", `Bearer ${token}`], () => []);

@@ -218,12 +218,13 @@ async function proveMembers(): Promise<void> {
   }
   const voters = mode === "etcd" ? [ALAN] : [];
   await Promise.all([ca.start(86_400), ca.point(GRACE), found(voters)]);
+  // A CA that does not answer is stored unverified, and issues nothing.
+  await until(() => muster("certs setup --email ops@example.com --directory https://127.0.0.1:1/"));
   await deploy("--approve n2");
   for (const host of [ADA, GRACE, ...voters]) up.add(host);
   const untrusted = muster(`certs setup --email ops@example.com --directory ${ca.directory}`);
   assertMatch(await untrusted.catch(String), /is not trusted .* pass --directory-ca/);
   assertMatch(await setup("ectory").catch(String), /is not an ACME directory/);
-  await reports(/certs setup/);
   // A certificate that was never issued leaves a member healthy.
   await muster("health --wait");
   assertEquals(ca.attempts, 0);

@@ -1,6 +1,10 @@
 import { ClusterError, isJsonObject, messageOf } from "../../base/core/mod.ts";
 import type { ProgramPlan } from "../../hosting/workers/mod.ts";
-import { readServices } from "../../hosting/workers/configuration/mod.ts";
+import {
+  checkVariables,
+  readServices,
+  type ServicesFile,
+} from "../../hosting/workers/configuration/mod.ts";
 import { checkProgram, processesOf } from "../../hosting/workers/programs/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { parseFile } from "../arguments/json_body.ts";
@@ -21,7 +25,9 @@ export async function readServicesFile(
     );
   }
   try {
-    return readServices(given);
+    const plans = readServices(given);
+    checkVariables(given as unknown as ServicesFile);
+    return plans;
   } catch (error) {
     throw new UsageError(`${sanitize(path)}: ${sanitize(messageOf(error))}`, { cause: error });
   }

@@ -34,17 +34,19 @@ export interface LiveCommand extends ProcessSetting, Disposable {
  * program, it has the rules of all that are `placed` here, as it has their secrets.
  *
  * @param given disposed of with the result.
+ * @param envFile the file that all programs share, for a command without a program.
  */
 export async function liveCommand(
   workers: Pick<Workers, "oneOff">,
   app: string,
   placed: readonly Pick<ProgramPlan, "allow">[],
   given: LiveCommand,
+  envFile?: string,
 ): Promise<LiveCommand> {
   const { plan, cwd, env } = given;
   const allowed = (plan ? [plan] : placed).flatMap(({ allow }) => allow ? [allow] : []);
   const own = await workers.oneOff({
-    ...plan,
+    ...plan ?? (envFile !== undefined && { envFile }),
     name: `${app}/${plan?.name ?? ""}`,
     cwd,
     env,

@@ -78,10 +78,10 @@ export interface ProgramOptions extends ServiceFeatures {
    */
   minHealthyMs?: Millis;
   /**
-   * `stop-first` stops the old version before the new one starts, for a program that locks its
-   * files. Default: the old version serves until the new one is ready.
+   * `stop-first` stops the old version before the new one starts, for a program that cannot share
+   * its files. Default: `overlap`, in which the old version serves until the new one is ready.
    */
-  replace?: "stop-first";
+  replace?: "stop-first" | "overlap";
   /** Programs on this node that must be ready before it starts. Default: none. */
   after?: readonly string[];
   /** Its singleton group. A group's programs run only on the member that holds the group's lock. */

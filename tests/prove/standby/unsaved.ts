@@ -53,7 +53,10 @@ export const UNSAVED: Record<string, Scenario> = {
       standby: { afterMs: 120_000 },
       volumes: { data: { path: "data" } },
       programs: {
-        redis: { command: "exec redis-server --dir data --port 6380", protocol: "none" },
+        redis: {
+          command: "exec redis-server --dir data --port 6380 --appendonly no",
+          protocol: "none",
+        },
       },
     });
     const redis = (words: string): string => `muster exec cache -- redis-cli -p 6380 ${words}`;

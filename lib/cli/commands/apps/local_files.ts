@@ -2,6 +2,7 @@ import {
   type Application,
   type ApplicationFile,
   checkSchedules,
+  checkWrittenFile,
   type Environment,
   readApplication,
   readEnvironment,
@@ -81,8 +82,10 @@ export class LocalFiles {
       const environment = environmentName === undefined
         ? undefined
         : await readEnvironment(valid, environmentName);
+      const chosen = environment ?? { file, application };
+      checkWrittenFile(chosen.file as unknown as ApplicationFile, chosen.application);
       return new LocalFiles(context, files, directory, {
-        application: environment?.application ?? application,
+        application: chosen.application,
         environment,
         environments: Object.keys(valid.environments ?? {}),
       });

@@ -1,8 +1,9 @@
 import { createHash } from "node:crypto";
-import { join, posix } from "node:path";
+import { join, posix, resolve } from "node:path";
 import {
   type Application,
   type AppProgram,
+  hookVariables,
   programsOf,
   withTcpHost,
 } from "../../../hosting/apps/config/mod.ts";
@@ -134,13 +135,18 @@ export async function planProject(
       watches: (path) => isWatched?.(path, false) ?? false,
     });
   }
+  const { env, envFile } = hookVariables(application);
+  const hasFile = envFile !== undefined && files.info(resolve(directory, envFile)) !== undefined;
+  const fromFile = Object.entries(hasFile ? readVariables(envFile, directory) : {})
+    .filter(([name]) => !Object.hasOwn(secrets, name));
   const isSent = envFilesOf(application).includes(".env");
   return {
     application,
     programs,
     env: {
       ...defaults,
-      ...withTcpHost(application, application.env ?? {}),
+      ...Object.fromEntries(fromFile),
+      ...withTcpHost(application, env),
       ...projectVariables(application, address),
     },
     secrets,

@@ -2,7 +2,6 @@ import { runHook } from "../../../hosting/apps/agent/mod.ts";
 import {
   type Application,
   DEFAULT_TCP_HOST,
-  foreignSyntaxWarnings,
   hookNotes,
   hookOf,
   HOOKS,
@@ -10,7 +9,7 @@ import {
   outputsOf,
   privatePortsOf,
   usesEtcd,
-  volumePathWarnings,
+  variablesFor,
 } from "../../../hosting/apps/config/mod.ts";
 import { type CommandSource, HOOK_MS } from "../../../hosting/apps/mod.ts";
 import {
@@ -25,7 +24,6 @@ import type { FurtherPart, OwnParts } from "../../../node/mod.ts";
 import type { ProgramView } from "../../../base/wire/mod.ts";
 import type { ProgramPlan } from "../../../hosting/workers/mod.ts";
 import type { CommandContext } from "../../context.ts";
-import { warningLine } from "../../programs/app_warnings.ts";
 import { bindPorts, createVolumes } from "../sandbox/mod.ts";
 import type { NodeLog } from "../../startup/node_log.ts";
 import {
@@ -222,8 +220,7 @@ export class DevSession {
         (hook !== "install" || this.#options.installs)
       );
       if (hooks.length === 0) return application;
-      const project = await this.#plan(application, false);
-      const failure = await this.#runHooks(hooks, project);
+      const failure = await this.#runHooks(hooks, application);
       this.#over.signal.throwIfAborted();
       if (await this.#collect(true)) continue;
       if (failure !== undefined) throw new Error(failure);
@@ -249,8 +246,6 @@ export class DevSession {
       .flatMap(({ watch }) => (watch ?? []) as string[]);
     const volumes = Object.values(application.volumes ?? {}).map(({ path }) => path);
     await this.#edits.watch(envFilesOf(application), watched, volumes, outputsOf(application));
-    for (const each of foreignSyntaxWarnings(application)) this.#sayOnce(warningLine(each));
-    for (const each of volumePathWarnings(application.volumes)) this.#sayOnce(warningLine(each));
     await createVolumes(application, this.#options.directory);
     await this.#bindPorts(application);
     for (const note of hookNotes(application)) this.#sayOnce(`Note: ${note}`);
@@ -286,11 +281,13 @@ export class DevSession {
   }
 
   /** Returns why one failed, if it did. */
-  async #runHooks(hooks: readonly Hook[], project: DevProject): Promise<string | undefined> {
-    const { application, env, secrets } = project;
+  async #runHooks(hooks: readonly Hook[], application: Application): Promise<string | undefined> {
     const processes = await this.#parts.workers.processes();
     const limitMs = application.hookTimeoutMs ?? HOOK_MS;
     for (const hook of hooks) {
+      // The hook before it may have created the `envFile`.
+      const { env: given, secrets } = await this.#plan(application, false);
+      const env = variablesFor(hook, application, given);
       const stop = new AbortController();
       // Only the end of the session interrupts a migration.
       if (hook !== "migrate") this.#hook = stop;

@@ -5,6 +5,10 @@
 import { resolve } from "node:path";
 import type { JsonObject } from "../../../base/core/mod.ts";
 import { imagesOf, mountsOf, readApplication } from "../../../hosting/apps/config/mod.ts";
+import {
+  type ServicesFile,
+  unexpandedVariables,
+} from "../../../hosting/workers/configuration/mod.ts";
 import { projectOptionsOf } from "../../arguments/compose_flags.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { CommandContext } from "../../context.ts";
@@ -84,9 +88,12 @@ function usesLocalFiles(file: JsonObject): boolean {
 }
 
 function filesOf({ name, file, secrets }: ConvertedApplication): [path: string, text: string][] {
+  // Compose has expanded its variables, so what still looks like one is text.
+  const literal = unexpandedVariables(file as unknown as ServicesFile).map(({ name }) => name);
+  const written = { ...file, ...literal.length > 0 && { literalEnv: [...new Set(literal)] } };
   const services: [string, string] = [
     `${name}.services.json`,
-    `${JSON.stringify(file, null, 2)}\n`,
+    `${JSON.stringify(written, null, 2)}\n`,
   ];
   const lines = Object.entries(secrets).map(([secret, value]) => `${secret}=${quoted(value)}\n`);
   return lines.length === 0 ? [services] : [services, [`${name}.env`, lines.join("")]];

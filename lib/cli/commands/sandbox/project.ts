@@ -1,12 +1,15 @@
 import { resolve } from "node:path";
 import {
   type Application,
+  type ApplicationFile,
   type AppProgram,
   checkSchedules,
+  checkWrittenFile,
   DEFAULT_TCP_HOST,
   type PrivatePort,
   programsOf,
   readApplication,
+  withDefaults,
   withTcpHost,
 } from "../../../hosting/apps/config/mod.ts";
 import { declare } from "../../../hosting/apps/master/mod.ts";
@@ -43,14 +46,16 @@ export async function readProject(
 ): Promise<Application> {
   const given = parseFile(path, await context.readFile(path));
   try {
-    const application = readApplication(isJsonObject(given) ? { name: "app", ...given } : given);
+    const file: unknown = isJsonObject(given) ? { name: "app", ...given } : given;
+    const application = readApplication(file);
+    checkWrittenFile(file as ApplicationFile, application);
     await checkSchedules(application);
     if (application.image !== undefined) {
       throw new TypeError(
         'an "image" runs only in a cluster: use muster deploy, or run it here with docker run',
       );
     }
-    return application;
+    return withDefaults(application);
   } catch (error) {
     throw new UsageError(`${sanitize(path)}: ${sanitize(messageOf(error))}`, { cause: error });
   }

@@ -4,6 +4,7 @@
  * A *group* is the services that become one application.
  */
 import type { JsonObject } from "../../../base/core/mod.ts";
+import { schedulerIn } from "../../../hosting/apps/config/mod.ts";
 import { DOCKER_CHECK, type ImageCheck } from "../../../hosting/apps/protocol/mod.ts";
 import { isSet, optionLine } from "../model/mod.ts";
 import type { ChosenGroup } from "./choices.ts";
@@ -51,8 +52,15 @@ function placementOf(service: Service, group: Group): JsonObject {
     if (replicas > 1 || isGlobal) report("note", "deploy.replicas", text);
     return {};
   }
-  if (isGlobal || programFields.replicas || programFields.singleton) return {};
-  const isSingleton = containerName && programFields.singleton !== false;
+  const words = ownWordsOf(service);
+  const command = [...words, ...words.length === 0 ? service.config?.cmd ?? [] : []].join(" ");
+  const isScheduler = schedulerIn(command, service.options.site !== undefined) !== undefined;
+  if (isGlobal) return isScheduler ? { singleton: false } : {};
+  if (programFields.replicas || programFields.singleton) return {};
+  // One replica means at least one. A singleton cannot run beside the other programs of a group.
+  const isLoneScheduler = isScheduler && replicas === 1 && group.drafts.length === 1 &&
+    programFields.workers === undefined;
+  const isSingleton = (containerName || isLoneScheduler) && programFields.singleton !== false;
   return isSingleton ? { singleton: true } : { replicas };
 }
 

@@ -24,9 +24,6 @@ export function remarkInComposeTerms(remark: Remark, service: string): string {
     case "HEALTHCHECK_IGNORED":
       return `${remark.program} counts as ready once it ${remark.readyOnceIt}, since the image's ` +
         "HEALTHCHECK is ignored: add a healthcheck to the service";
-    case "CELERY_STOP_SIGNAL":
-      return `${remark.app}/${remark.program} loses its running Celery tasks whenever it is ` +
-        "stopped: set stop_signal: SIGINT";
     case "VOLUME_FROM_IMAGE": {
       const { volume, member, silent } = remark;
       const line = `The volume ${volume} is new: it starts without data on ${member}`;

@@ -8,6 +8,8 @@ import {
   imagesOf,
   imageSourceName,
   programsOf,
+  readApplication,
+  withDefaults,
 } from "../../../hosting/apps/config/mod.ts";
 import {
   type AdviceDetails,
@@ -362,10 +364,9 @@ function differences(
   // The files include the image's layers, so they can be compared only under the same images.
   if (!haveSameDigests(live, prepared?.fields ?? {})) changes.push("image");
   else if (live.files.id !== packed.files.id) changes.push("files");
-  const liveFile = before?.live?.application ?? request.application;
-  if (!isCurrent && !jsonEquals(settingsOf(liveFile), settingsOf(request.application))) {
-    changes.push("settings");
-  }
+  const wanted = { ...withDefaults(readApplication(request.application)) };
+  const liveFile = before?.live?.application ?? wanted;
+  if (!isCurrent && !jsonEquals(settingsOf(liveFile), settingsOf(wanted))) changes.push("settings");
   if (changedSecrets.length > 0) changes.push("secrets");
   return changes;
 }

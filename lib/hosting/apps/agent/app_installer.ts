@@ -383,9 +383,8 @@ export class AppInstaller {
     const command = isMigration || release.image ? commandIn(release, given) : durably(given);
     const versions = hookSecrets(release.application, programs, secretVersions);
     const secrets = await this.#retry(signal, () => this.#plans.secretValues(versions, signal));
-    const { hookTimeoutMs = HOOK_MS, volumes } = release.application;
-    const mounted = isMigration ? volumes : {};
-    const setting = { ...this.#plans.setting(release, cwd, mounted), secrets };
+    const { hookTimeoutMs = HOOK_MS } = release.application;
+    const setting = await this.#plans.hookSetting(name, release, cwd, secrets);
     const print = (text: string) =>
       this.#dependencies.log({ app: this.#name, release: release.number, source: name, text });
     // The hook can reach the release's private ports, such as its database's, while it runs.

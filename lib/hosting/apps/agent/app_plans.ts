@@ -1,6 +1,7 @@
 import { ClusterError, type Isolation, retry } from "../../../base/core/mod.ts";
 import type { SecretValues, SecretVersions } from "../../secrets/mod.ts";
 import {
+  type ProcessSetting,
   type ProgramPlan,
   proxySecretsOf,
   type Site,
@@ -13,11 +14,13 @@ import {
   type AppProgram,
   DEFAULT_TCP_HOST,
   hasImageUsers,
+  hookVariables,
   imagePrograms,
   isSupervised,
   needsRelays,
   programsOf,
   usesEtcd,
+  variablesFor,
   volumeMountsOf,
   withLoginRoute,
   withTcpHost,
@@ -99,14 +102,17 @@ export class AppPlans {
   }
 
   /**
-   * Whether workers of two releases may run at once despite `stop-first`, because a program is
-   * added or removed. A rename counts too, although it is safe.
+   * Whether workers of two releases may run at once: by `"replace": "overlap"`, or because a program
+   * is added or removed. A rename counts too, although it is safe.
    */
   overlaps(running: Deployment, next: Deployment): boolean {
     const namesOf = (deployment: Deployment): string =>
       this.placed(deployment).filter((each) => isSupervised(each) && !each.plan.static)
         .map(({ plan }) => plan.name).sort().join();
-    return namesOf(running) !== "" && namesOf(running) !== namesOf(next);
+    const mayOverlap = ({ release }: Deployment) =>
+      Object.values(release.application.programs).some(({ replace }) => replace === "overlap");
+    return namesOf(running) !== "" &&
+      (namesOf(running) !== namesOf(next) || (mayOverlap(running) && mayOverlap(next)));
   }
 
   /** The release's web programs. `plans` are those that are to run here. */
@@ -136,14 +142,32 @@ export class AppPlans {
     });
   }
 
-  /** Where a process that belongs to no program runs. In a sandbox, it gets only `volumes`. */
-  setting(
+  /** Where and how a hook runs. In a sandbox, only `migrate` gets the volumes. */
+  async hookSetting(
+    hook: "install" | "build" | "migrate",
     release: ReleaseContents,
     cwd: string,
-    volumes: Application["volumes"],
-  ): Pick<LiveCommand, "cwd" | "env" | "isolation"> {
-    const env = this.#variables(release, release.application.env);
-    return { cwd, env, isolation: this.#isolation(release, cwd, volumes) };
+    secrets: SecretValues,
+  ): Promise<ProcessSetting> {
+    const { application } = release;
+    const isolation = this.#isolation(release, cwd, hook === "migrate" ? application.volumes : {});
+    const given = hookVariables(application);
+    const plan = {
+      ...given,
+      name: this.#name,
+      cwd,
+      env: this.#variables(release, given.env),
+      isolation,
+    };
+    let { env } = plan;
+    try {
+      using own = await this.#dependencies.workers.oneOff(plan, secrets);
+      env = own.env;
+    } catch (error) {
+      // The earlier hooks may be what creates the `envFile`.
+      if (hook === "migrate") throw error;
+    }
+    return { cwd, env: variablesFor(hook, application, env), secrets, isolation };
   }
 
   /** A command with a program's environment, or else the application's. */
@@ -160,7 +184,8 @@ export class AppPlans {
       await this.images.seed(release, signal);
     }
     const eligible = this.eligible(release);
-    const env = this.#variables(release, application.env);
+    const { env: shared, envFile } = hookVariables(application);
+    const env = this.#variables(release, shared);
     const linked = application.image ? [] : Object.values(application.volumes ?? {});
     const plan = program && this.#plan(program, deployment, directory);
     const versions = program
@@ -178,7 +203,7 @@ export class AppPlans {
       env: { ...plan?.env ?? env, ...etcd.env, ...this.#copyVariables() },
       secrets: { ...await this.secretValues(versions, signal), ...etcd.secrets },
       [Symbol.dispose]: dispose,
-    });
+    }, envFile);
   }
 
   /** The distinct `UID:GID` of the programs that write a volume, in an image with one user. */

@@ -5,7 +5,7 @@
 import type { ImageRoot } from "../../../base/core/mod.ts";
 import type { HealthcheckEntry, ProgramEntry } from "../../workers/configuration/mod.ts";
 import { indirectSecrets, type ProgramPlan } from "../../workers/mod.ts";
-import { type Application, programsOf } from "../config/mod.ts";
+import { type Application, hookVariables, programsOf } from "../config/mod.ts";
 import { imageStartMs } from "../image_start_time.ts";
 import { asksForImageCheck, type ImageConfig, mergedCheck } from "../protocol/mod.ts";
 import { isSharedSecret } from "../secret_scope.ts";
@@ -45,7 +45,7 @@ export function processOptionsOf(
     // `$PORT` may already have been replaced when the secrets are substituted, so both forms of
     // each word are listed.
     words: [...words, ...words.map(withPort)],
-    variables: Object.keys(plan?.env ?? application.env ?? {}),
+    variables: Object.keys((plan ?? hookVariables(application)).env),
     hidden: indirect.filter((name) => !isVariable(name)),
     sparesCheck: own.length === 0,
   };

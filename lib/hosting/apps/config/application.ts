@@ -6,7 +6,7 @@ import type { ImageFields } from "./image_source.ts";
 import type { Names } from "./names.ts";
 import type { StandbyOptions } from "./standby_rules.ts";
 
-/** A validated application file. It is plain JSON, and valid as an application file again. */
+/** A validated application file. It is plain JSON, and as it is read, a valid file again. */
 export type Application = ImageFields & {
   /** The application's name, which is safe as a file name. */
   readonly name: string;
@@ -18,6 +18,8 @@ export type Application = ImageFields & {
   readonly formerProject?: string;
   /** Variables for the hooks and all programs; absent if there are none. */
   readonly env?: Readonly<Record<string, string>>;
+  /** In a release: hooks and commands also get the variables on which all programs agree. */
+  readonly sharesEnv?: true;
   /** The secrets of all programs, hooks and commands; absent if there are none. */
   readonly secrets?: readonly string[] | "*";
   /** The programs whose private ports it needs, as `APP/PROGRAM`; absent if there are none. */

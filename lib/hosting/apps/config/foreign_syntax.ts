@@ -1,11 +1,12 @@
 /**
  * Finds the syntax of shells, Docker Compose and nginx in values of `services.json` that Muster
  * takes literally, such as `$HOME` in a path. This is separate from validation, because stored
- * releases may have such values and must stay readable.
+ * releases may have such values and must stay readable. No message quotes a value.
  */
 import { adviceFor, isJsonObject, type Mistake } from "../../../base/core/mod.ts";
-import type { ProgramEntry } from "../../workers/configuration/mod.ts";
+import { checkVariables, type ProgramEntry } from "../../workers/configuration/mod.ts";
 import type { Application } from "./application.ts";
+import type { ApplicationFile } from "./fields.ts";
 
 const PATH_MISTAKES: readonly Mistake[] = [
   { pattern: /^[A-Za-z]:\/|\\/, advice: "looks like a Windows path: use / and no drive letter" },
@@ -21,49 +22,42 @@ const VOLUME_MISTAKES: readonly Mistake[] = [{
     "data would not be in the volume: give only the directory that the program writes to",
 }];
 
-/** `${NAME}`, `${NAME:-default}`, `${{ name }}`, or `$NAME` where a word starts. */
-const VARIABLE_REFERENCE =
-  /\$\{(?:\{|[A-Z_][A-Z\d_]*[-:?}])|(?<=^|[\s:/@=])\$[A-Z_][A-Z\d_]+(?=$|[\s:/@])/g;
+/** The extensions of the files that programs commonly keep their data in. */
+const FILE_MISTAKES: readonly Mistake[] = [{
+  pattern: /[^/]\.(?:sqlite\d?|s?3?db3?|duckdb|rdb|aof|jsonl?|ya?ml|toml|ini|csv|txt|log)$/i,
+  advice: 'looks like a file, but a volume is a directory: use a path like "storage", and keep ' +
+    'the file in there. If you mean a directory, end the path with "/"',
+}];
 
 /** Names that mean "any host" in nginx, or in an address to listen on. */
 const CATCH_ALL_HOSTS: readonly string[] = ["_", "0.0.0.0"];
 
 /**
- * Returns a warning for each field with such syntax. None quotes the value, which could be a
- * secret.
+ * Rejects such syntax in a valid file that a user has written. In a converted Compose file, paths
+ * and variables already mean what they do under Docker.
+ *
+ * @throws {TypeError} naming the field, and what to write instead.
  */
-export function foreignSyntaxWarnings(application: Application): string[] {
-  const { build, env, volumes = {} } = application;
-  const programs = application.programs as Record<string, ProgramEntry>;
-  const portVariables = Object.values(programs).flatMap(({ tcp }) => Object.keys(tcp?.each ?? {}));
-  const expanded = ["PORT", "MUSTER_TCP_HOST", ...portVariables];
-  const substituted = Object.values(programs).flatMap(({ substitute = [] }) => substitute);
-  return [
+export function checkWrittenFile(file: ApplicationFile, application: Application): void {
+  const [fault] = [
     ...foreignSyntaxFaults(application),
-    ...buildWarnings(build),
-    ...variableWarnings("env", env, [...expanded, ...substituted]),
-    ...Object.entries(volumes).flatMap(([name, { path, source }]) => [
-      ...pathWarnings(`volumes.${name}.path`, path, PATH_MISTAKES),
-      ...pathWarnings(`volumes.${name}.source`, source, PATH_MISTAKES),
+    ...buildFaults(application.build),
+    ...Object.entries(application.volumes ?? {}).flatMap(([name, { path, source }]) => [
+      ...pathFaults(`volumes.${name}.path`, path, [...PATH_MISTAKES, ...FILE_MISTAKES]),
+      ...pathFaults(`volumes.${name}.source`, source, PATH_MISTAKES),
     ]),
-    ...Object.entries(programs).flatMap(([name, program]) => [
-      ...variableWarnings(`programs.${name}.env`, program.env, [
-        ...expanded,
-        ...program.substitute ?? [],
-      ]),
-      ...programWarnings(`programs.${name}`, program),
-    ]),
+    ...Object.entries(file.programs)
+      .flatMap(([name, program]) => programFaults(`programs.${name}`, program)),
   ];
+  if (fault !== undefined) throw new TypeError(fault);
+  checkVariables(file);
 }
 
-/**
- * The subset of the warnings whose values can never work. The master refuses a deploy that adds
- * one.
- */
+/** The values that cannot work in any kind of file. The master refuses to deploy them. */
 export function foreignSyntaxFaults({ volumes = {}, programs }: Application): string[] {
   return [
     ...Object.entries(volumes).flatMap(([name, { path }]) =>
-      pathWarnings(`volumes.${name}.path`, path, VOLUME_MISTAKES)
+      pathFaults(`volumes.${name}.path`, path, VOLUME_MISTAKES)
     ),
     ...Object.entries(programs).flatMap(([name, program]) =>
       ["check", "healthcheck"].filter((field) => startsWithCmd(program[field]))
@@ -78,53 +72,33 @@ function startsWithCmd(check: unknown): boolean {
 }
 
 /**
- * Warns of Compose's usual `"build": "."`. Muster runs that as a command, and some shells exit with
+ * Finds Compose's usual `"build": "."`. Muster runs that as a command, and some shells exit with
  * 0 for it, so the mistake would go unnoticed.
  */
-function buildWarnings(build: Application["build"]): string[] {
+function buildFaults(build: Application["build"]): string[] {
   if (!Array.isArray(build) || !/^sh -c \.\/?$/.test(build.join(" "))) return [];
   return ['build is a command, not a directory: for Docker, write "image": {"dockerfile": PATH}'];
 }
 
-function programWarnings(place: string, { cwd, envFile, http }: ProgramEntry): string[] {
-  const warnings = [
-    ...pathWarnings(`${place}.cwd`, cwd, PATH_MISTAKES),
-    ...pathWarnings(`${place}.envFile`, envFile, PATH_MISTAKES),
+function programFaults(place: string, { cwd, envFile, http }: ProgramEntry): string[] {
+  const faults = [
+    ...pathFaults(`${place}.cwd`, cwd, PATH_MISTAKES),
+    ...pathFaults(`${place}.envFile`, envFile, PATH_MISTAKES),
   ];
   if (http?.hosts?.some((host) => CATCH_ALL_HOSTS.includes(host))) {
-    warnings.push(
+    faults.push(
       `${place}.http.hosts has _ or 0.0.0.0, which matches only itself: to serve every name, ` +
         'leave out "hosts"',
     );
   }
-  return warnings;
+  return faults;
 }
 
-function pathWarnings(
+function pathFaults(
   place: string,
   path: string | undefined,
   mistakes: readonly Mistake[],
 ): string[] {
   const advice = adviceFor(path ?? "", mistakes);
   return advice === undefined ? [] : [`${place} ${advice}`];
-}
-
-/**
- * Warns of references to variables in `env`, except the `expanded` ones, which Muster substitutes.
- */
-function variableWarnings(
-  place: string,
-  env: ProgramEntry["env"],
-  expanded: readonly string[],
-): string[] {
-  const isLiteral = (reference: string) =>
-    !expanded.some((name) => reference === `$${name}` || reference === `\${${name}}`);
-  const names = Object.entries(env ?? {})
-    .filter(([, value]) => value.match(VARIABLE_REFERENCE)?.some(isLiteral))
-    .map(([name]) => name);
-  if (names.length === 0) return [];
-  return [
-    `${place} refers to a variable in ${names.join(", ")}, which is not expanded: write the ` +
-    "value itself, or set it with muster secret",
-  ];
 }

@@ -6,8 +6,9 @@
  * | a validated application                      | `application.ts`       |
  * | validating `services.json`                   | `read_application.ts`  |
  * | its programs, with their defaults            | `app_programs.ts`      |
- * | its hooks                                    | `hooks.ts`             |
+ * | its hooks, and their variables               | `hooks.ts`             |
  * | what a stored release adds to its file       | `stored_form.ts`       |
+ * | the defaults that a release stores           | `release_defaults.ts`  |
  * | all of its fields, and its JSON Schema       | `fields.ts`            |
  * | validating a program with `cron`             | `cron_rules.ts`        |
  * | programs with `once`                         | `once_programs.ts`     |
@@ -18,7 +19,7 @@
  * | validating `tcp` and `uses`                  | `private_ports.ts`     |
  * | the field `names`                            | `names.ts`             |
  * | which programs other members' proxies reach  | `proxied_programs.ts`  |
- * | recognizing schedulers by their commands     | `schedulers.ts`        |
+ * | recognizing schedulers and Celery's workers  | `schedulers.ts`        |
  * | paths that the file names in a release       | `release_paths.ts`     |
  * | validating replicated volumes (`copies`)     | `copy_rules.ts`        |
  * | the field `standby`                          | `standby_rules.ts`     |
@@ -31,7 +32,7 @@
  * | a program's own `image`                      | `program_images.ts`    |
  * | a program's `mounts` and `volumes`           | `mount_rules.ts`       |
  * | validating a registry's login                | `registry_login.ts`    |
- * | warning of the syntax of other tools         | `foreign_syntax.ts`    |
+ * | refusing the syntax of other tools           | `foreign_syntax.ts`    |
  * | the mark of a `muster postgres` database     | `postgres_mark.ts`     |
  * | bounds                                       | `limits.ts`            |
  *
@@ -39,7 +40,16 @@
  */
 export * from "./application.ts";
 export * from "./app_programs.ts";
-export { hasMigration, hookNotes, hookOf, HOOKS, outputsOf } from "./hooks.ts";
+export {
+  hasMigration,
+  hookNotes,
+  hookOf,
+  HOOKS,
+  hookVariables,
+  outputsOf,
+  variablesFor,
+} from "./hooks.ts";
+export * from "./release_defaults.ts";
 export * from "./read_application.ts";
 export * from "./stored_form.ts";
 export { type Environment, readEnvironment } from "./environments.ts";
@@ -55,7 +65,7 @@ export {
   type VolumeOptions,
 } from "./fields.ts";
 export { DATABASE_PORTS, hidesRoot, loginObstacle } from "./named_backups.ts";
-export { foreignSyntaxFaults, foreignSyntaxWarnings } from "./foreign_syntax.ts";
+export { checkWrittenFile, foreignSyntaxFaults } from "./foreign_syntax.ts";
 export { loginsIn, registryLoginFault } from "./registry_login.ts";
 export { needsProxyPort, proxiedPrograms } from "./proxied_programs.ts";
 export * from "./names.ts";
@@ -80,12 +90,7 @@ export {
   type StandbyOptions,
   standbyOptionsOf,
 } from "./standby_rules.ts";
-export {
-  backupCommandOf,
-  flushCommandOf,
-  replayCommandOf,
-  volumePathWarnings,
-} from "./volume_rules.ts";
+export { backupCommandOf, flushCommandOf, replayCommandOf } from "./volume_rules.ts";
 export {
   copyPortsOf,
   DEFAULT_TCP_HOST,

@@ -79,7 +79,7 @@ export function readApplication(given: unknown): Application {
     return given ? [[hook, isBuildOnce(given) ? given : commandWords(given)]] : [];
   });
   const programs = withDomainsExpanded(file.programs);
-  // `$schema` and `environments` are left out: a change of them changes no release.
+  // `$schema`, `environments` and `literalEnv` are left out: a change of them changes no release.
   const application = {
     name,
     ...Object.fromEntries(used.map((field) => [field, file[field]])),

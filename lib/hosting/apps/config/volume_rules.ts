@@ -5,20 +5,6 @@ import type { ArchiveOptions, VolumeOptions } from "./fields.ts";
 import { BACKUP_COMMAND_MS } from "./limits.ts";
 import { overlaps, releasePath, releasePathOrRoot } from "./release_paths.ts";
 
-/** The extensions of the files that programs commonly keep their data in. */
-const FILE_NAME = /[^/]\.(?:sqlite\d?|s?3?db3?|duckdb|rdb|aof|jsonl?|ya?ml|toml|ini|csv|txt|log)$/i;
-
-/** Warns of each volume that seems to be meant as a file. */
-export function volumePathWarnings(
-  volumes: Readonly<Record<string, VolumeOptions>> = {},
-): string[] {
-  return Object.entries(volumes).filter(([, { path }]) => FILE_NAME.test(path)).map(
-    ([name, { path }]) =>
-      `The volume ${name} makes ${path} a directory, not a file: use a path like "storage", and ` +
-      'keep the file in there. If you mean a directory, end the path with "/"',
-  );
-}
-
 /**
  * Rejects a path that leaves the release, and contradictory options.
  *

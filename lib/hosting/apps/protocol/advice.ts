@@ -29,7 +29,6 @@ export type Advice =
       readonly program: string;
       readonly readyOnceIt: "listens" | "runs";
     }
-    | { readonly code: "CELERY_STOP_SIGNAL"; readonly app: string; readonly program: string }
     | {
       readonly code: "VOLUME_FROM_IMAGE";
       readonly volume: string;

@@ -12,7 +12,7 @@
  * `image_start.ts` says what an image starts, and `image_check.ts` how it is checked.
  * `release_streams.ts` has the streams that upload files and pull an image, and `images.ts` the
  * image's record. `database_usage.ts` describes a PostgreSQL server,
- * and `disk_usage.ts` a member's disk. `redis_advice.ts` is shared by plans and warnings.
+ * and `disk_usage.ts` a member's disk. `redis_advice.ts` is shared by plans and refusals.
  * `advice.ts` has the codes and fields of the advice in plans and errors.
  *
  * @module

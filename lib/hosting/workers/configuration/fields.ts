@@ -75,6 +75,8 @@ import {
 export interface HttpEntry extends HttpOptions {
   /** The names of a public HTTPS site. Reading an application replaces it with other fields. */
   readonly domain?: string | readonly string[];
+  /** Whether it is meant to have no login, although another program of its site has one. */
+  readonly public?: boolean;
 }
 
 /** What a mount shows: a file or directory of the release, or a secret as a file. */
@@ -176,6 +178,8 @@ export interface ServicesFile {
   groups?: Readonly<Record<string, { singleton: true }>>;
   /** Variables for all programs. */
   env?: Readonly<Record<string, string>>;
+  /** The variables whose values only look like references to others. */
+  literalEnv?: readonly string[];
   /** Where an editor finds the JSON Schema. */
   $schema?: string;
 }
@@ -445,6 +449,13 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
     description: "A login service that must approve each request.",
     fields: FORWARD_AUTH_FIELDS,
   },
+  public: {
+    ...BOOLEAN,
+    description:
+      "Lets it do without `allowFrom`, `basicAuth` and `forwardAuth` on a protected site.",
+    default: false,
+    isApplicationOnly: true,
+  },
   trustedProxies: {
     ...addressRanges(),
     description: "The peers whose `X-Forwarded-*` headers are kept.",
@@ -709,7 +720,8 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
   },
   stopSignal: {
     ...oneOf(...STOP_SIGNALS),
-    description: "The signal that asks it to stop, such as `SIGINT` for PostgreSQL.",
+    description: "The signal that asks it to stop, such as `SIGINT` for PostgreSQL. An " +
+      "application's Celery worker gets `SIGINT` by default.",
     default: "SIGTERM",
   },
   check: {
@@ -783,10 +795,9 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     flag: "--min-healthy",
   },
   replace: {
-    ...oneOf("stop-first"),
-    description: "Stops the old version before the new one starts, for a program that locks " +
-      "its files.",
-    whenAbsent: "`stop-first` with `tcp` and a volume",
+    ...oneOf("stop-first", "overlap"),
+    description: "Whether the old version stops before the new one starts, or serves until then.",
+    whenAbsent: "`stop-first` with a volume and one worker, an `image` or `tcp`",
     flag: "--replace",
   },
   after: {
@@ -797,7 +808,7 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
   singleton: {
     ...BOOLEAN,
     description: "Runs at most one process of it in the cluster, and none without a quorum.",
-    default: false,
+    whenAbsent: "`true` for an application's scheduler, such as `celery beat`",
   },
   group: {
     ...string("the name of a group"),
@@ -1093,6 +1104,11 @@ export const SERVICES_FIELDS: FieldTable<ServicesFile> = {
   env: {
     ...ENVIRONMENT,
     description: "Environment variables for all programs, and for an application's hooks.",
+  },
+  literalEnv: {
+    ...strings('names of variables, like ["TEMPLATE"]'),
+    description: "The variables of any `env` whose values may have text like `${NAME}`.",
+    default: [],
   },
   $schema: {
     ...string("the path of a JSON Schema"),

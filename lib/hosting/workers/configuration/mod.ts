@@ -23,6 +23,7 @@
  * | the rules of `tcp.primary`                | `copy_rules.ts`      |
  * | what contradicts `singleton`              | `singleton_rules.ts` |
  * | the rules and defaults of `healthcheck`   | `healthcheck.ts`     |
+ * | references to variables in `env`          | `variable_rules.ts`  |
  * | a table as a JSON Schema                  | `json_schema.ts`     |
  *
  * @module
@@ -48,4 +49,5 @@ export { readProgram } from "./read_program.ts";
 export { haveSameFeatures, readServices } from "./read_services.ts";
 export { isCertifiable } from "./tls_rules.ts";
 export { commandWords, workerRange } from "./values.ts";
+export * from "./variable_rules.ts";
 export { portsPlanOf } from "./port_rules.ts";

@@ -62,6 +62,7 @@ export function planOf(
         `set ${fields.placeOf("fenced")} if it does`,
     );
   }
+  if (replace === "overlap") checkOverlap(fields, kind, supervision);
   const words = commandWords(fields.given.command ?? []);
   // After an `entrypoint`, a word like NAME=value is an argument.
   const { command, env } = entrypoint?.length
@@ -85,7 +86,7 @@ export function planOf(
     ...tcp && { tcp: structuredClone(tcp) },
     ...ports && { ports },
     ...minHealthyMs > 0 && { minHealthyMs },
-    ...replace && { replace },
+    ...replace === "stop-first" && { replace },
     ...singleton && { isSingleton: true, group: name, replace: "stop-first" },
     ...check && { check: commandWords(check) },
     ...healthcheckOf(fields),
@@ -94,6 +95,18 @@ export function planOf(
     ...stopSignal && { stopSignal },
     supervision,
   };
+}
+
+/** Rejects `"replace": "overlap"` for a program that always stops first. */
+function checkOverlap(
+  fields: FieldReader<ProgramEntry>,
+  kind: ProgramKind | undefined,
+  { isRelayed, checkRestartMs }: SupervisionOptions,
+): void {
+  const { singleton, group } = fields.given;
+  if (singleton || group !== undefined) throw fields.wrong("replace", "a singleton never overlaps");
+  if (kind !== "daemon" || (isRelayed && checkRestartMs !== undefined)) return;
+  throw fields.wrong("replace", 'a daemon stops first, unless it has "ports" and a check');
 }
 
 function supervisionOf(fields: FieldReader<ProgramEntry>, kind?: ProgramKind): SupervisionOptions {

@@ -254,7 +254,7 @@ Deno.test("muster dev has the secrets, volumes, commands, cron programs and logs
       secrets,
       build: show,
       standby: true,
-      volumes: { uploads: { path: "var/uploads" }, db: { path: "db.sqlite3" } },
+      volumes: { uploads: { path: "var/uploads" } },
       programs: {
         app: { command: `${show}; exec sleep 600`, protocol: "none", env: { B: "own" } },
         nightly: {
@@ -277,7 +277,6 @@ Deno.test("muster dev has the secrets, volumes, commands, cron programs and logs
     };
     await dev.says(/build A=set\*\*\* B=b PORT=\n[^]*app#\d A=set\*\*\* B=own PORT=\n/);
 
-    assertMatch(dev.log, /Warning: The volume db makes db.sqlite3 a directory/);
     await dev.says(/shop\/nightly runs only by hand here: muster schedule run shop\/nightly/);
     assertMatch(await muster("schedule list"), /nightly .*paused/);
     assertMatch(await muster("schedule run shop/nightly"), /^0 /);
@@ -293,6 +292,18 @@ Deno.test("muster dev has the secrets, volumes, commands, cron programs and logs
     await dev.says(/ services.json changed\n[^]*no program gets A, PORT from .env/);
     await dev.says(/app#\d A= B=own/);
     assert(!/photo|report changed|nightly#\d is ready/.test(dev.log), dev.log);
+  }));
+
+Deno.test("muster dev gives hooks the variables of the only program", () =>
+  inFolder(async (folder) => {
+    const app = { command: "exec sleep 600", protocol: "none", env: { A: "a" }, envFile: "vars" };
+    save(`${folder}/services.json`, {
+      install: "echo B=b > vars",
+      build: 'echo "got $A $B"',
+      programs: { app },
+    });
+    await using dev = new Dev(folder);
+    await dev.says(/build got a b/);
   }));
 
 Deno.test("muster dev does not take a build's outputs for source", () =>

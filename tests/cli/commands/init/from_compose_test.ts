@@ -8,7 +8,11 @@ import { startProgram } from "../../../support/cli_harness.ts";
 
 const PASSWORD = 'hunter2 "${x}" \\n\n#';
 const COMPOSE = `services:
-  web: { image: web, depends_on: [db], volumes: ["./web.conf:/etc/web.conf"] }
+  web:
+    image: web
+    depends_on: [db]
+    volumes: ["./web.conf:/etc/web.conf"]
+    environment: { FORMAT: "$$LEVEL" }
   db: { image: db, expose: [5432], environment: [PASSWORD], volumes: ["./data:/data"] }
 `;
 
@@ -42,7 +46,9 @@ Deno.test("init writes a project's applications, with their secrets apart", {
     assertEquals(parseEnvFile(read("shop-db.env")), { PASSWORD });
     assertEquals(Number(Deno.statSync(`${folder}/shop-db.env`).mode) & 0o777, 0o600);
     assert(!(out + read("shop-db.services.json")).includes("hunter2"));
-    const { names, users, programs } = readApplication(JSON.parse(read("shop-web.services.json")));
+    const web = JSON.parse(read("shop-web.services.json"));
+    assertEquals([web.env, web.literalEnv], [{ FORMAT: "$LEVEL" }, ["FORMAT"]]);
+    const { names, users, programs } = readApplication(web);
     // Its services may be running already, or on hosts without the user pool.
     assertEquals([users, programs["web"]?.["healthcheck"]], [undefined, undefined]);
     assertEquals(names?.["db"], { program: "shop-db/db", ports: [5432] });

@@ -52,6 +52,7 @@ Deno.test("a Procfile's commands that need a change are named, and its mistakes 
 
 Deno.test("a scheduler is recognized by its command, under any name", () => {
   const advice = (command: string) => converted(`jobs: ${command}`).notes[0]?.why ?? "";
+  const isSingleton = (text: string) => JSON.stringify(fileOf(text)).includes('"singleton":true');
   const schedulers = [
     "celery -A shop beat -l info",
     "cd src && .venv/bin/celery beat --app=shop",
@@ -60,18 +61,21 @@ Deno.test("a scheduler is recognized by its command, under any name", () => {
     "supercronic crontab",
     "python clock.py",
   ];
-  for (const command of schedulers) assertStringIncludes(advice(command), '"singleton": true');
+  for (const command of schedulers) {
+    assertEquals([isSingleton(`jobs: ${command}`), advice(command)], [true, ""], command);
+  }
+  assert(isSingleton("clock: ./tick"));
   for (const flag of ["-B", "--beat", "-EB"]) {
     assertStringIncludes(advice(`celery -A shop worker ${flag} -l info`), "program of its own");
   }
-  assertStringIncludes(advice("python manage.py run_huey"), "--no-periodic");
+  assertStringIncludes(advice("python manage.py run_huey"), "program of its own");
   const others = [
     "celery -A shop worker --without-heartbeat -Q beat",
     "python -B -m celery -A beat worker",
     "celery -A shop beat -S redbeat.RedBeatScheduler",
     "python manage.py run_huey --no-periodic",
   ];
-  for (const command of others) assertEquals(advice(command), "", command);
+  for (const command of others) assert(!isSingleton(`jobs: ${command}`), command);
 });
 
 Deno.test("another server's address in a web command is not taken for its own", () => {

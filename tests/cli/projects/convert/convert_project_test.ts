@@ -36,6 +36,22 @@ testRows([
     noted: /^$/,
   },
   {
+    name: "a scheduler with one replica is a singleton, and text like a variable stays",
+    services: {
+      beat: { command: ["celery", "worker", "-B"], environment: { FORMAT: "${LEVEL}" } },
+      pair: { command: ["celery", "beat"], deploy: { replicas: 2 } },
+      web: { ...DB, image: "web", expose: ["80"] },
+    },
+    options: { web: { ...SITE.web, replace: "overlap" } },
+    fields: {
+      "beat.singleton": true,
+      "beat.replicas": undefined,
+      "shop-beat.env": { FORMAT: "${LEVEL}" },
+      "pair.replicas": 2,
+      "web.replace": "overlap",
+    },
+  },
+  {
     name: "a site's login service may be another service",
     services: { sso: {}, web: { expose: ["80"] } },
     options: {

@@ -70,11 +70,6 @@ const REMARKS: readonly Row[] = [
       "healthcheck to the service",
   },
   {
-    advice: { code: "CELERY_STOP_SIGNAL", app: "shop-db", program: "db" },
-    expected:
-      "shop-db/db loses its running Celery tasks whenever it is stopped: set stop_signal: SIGINT",
-  },
-  {
     advice: { ...NEW_VOLUME, silent: [] },
     expected: "The volume rows is new: it starts without data on ada",
   },

@@ -1,9 +1,5 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
-import {
-  type Application,
-  foreignSyntaxWarnings,
-  readApplication,
-} from "../../../../lib/hosting/apps/config/mod.ts";
+import { type Application, readApplication } from "../../../../lib/hosting/apps/config/mod.ts";
 
 const PRIVATE = { db: { tcp: { port: 15_000 } } };
 
@@ -80,7 +76,6 @@ Deno.test("MySQL gets a login for backups only if root's is not known", () => {
   for (const { fields, hasLogin } of rows) {
     const application = read({ database: "mysql" }, fields);
     assertEquals("BASH_ENV" in (application.env ?? {}), hasLogin, JSON.stringify(fields));
-    assertEquals(foreignSyntaxWarnings(application), []);
   }
 });
 
@@ -105,5 +100,4 @@ Deno.test("the password of Redis is no argument of its backup", () => {
   const application = read({ database: "redis" }, { programs: { db } });
   assertEquals(application.env, { MUSTER_BACKUP_PASSWORD: "${KEY}" });
   assert(!JSON.stringify(application.volumes).includes("KEY}"));
-  assertEquals(foreignSyntaxWarnings(application), []);
 });

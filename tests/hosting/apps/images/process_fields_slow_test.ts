@@ -1,8 +1,9 @@
 /** Tests `entrypoint`, `substitute`, `setPort` and `healthcheck`, from the file to a real node. */
 import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
-import { foreignSyntaxWarnings } from "../../../../lib/hosting/apps/config/foreign_syntax.ts";
+import { foreignSyntaxFaults } from "../../../../lib/hosting/apps/config/foreign_syntax.ts";
+import { unexpandedVariables } from "../../../../lib/hosting/workers/configuration/mod.ts";
 import { programsOf, readApplication } from "../../../../lib/hosting/apps/config/mod.ts";
-import { healthNotes, warningsOf } from "../../../../lib/hosting/apps/master/status/warnings.ts";
+import { healthNotes } from "../../../../lib/hosting/apps/master/status/warnings.ts";
 import { freePort } from "../../../support/free_ports.ts";
 import { busyboxLayer, layer, ociArchive } from "../../../support/images.ts";
 import { Host } from "../host.ts";
@@ -39,7 +40,7 @@ Deno.test("process fields that cannot work are refused, with the reason", () => 
   }
 });
 
-Deno.test("only references that nothing substitutes, and Docker's CMD, are warned of", () => {
+Deno.test("only references that nothing substitutes, and Docker's CMD, are refused", () => {
   const web = {
     env: { A: "${A}", B: "${B}" },
     substitute: ["A"],
@@ -51,10 +52,11 @@ Deno.test("only references that nothing substitutes, and Docker's CMD, are warne
     env: { C: "${A}" },
     programs: { web },
   });
-  assertMatch(
-    foreignSyntaxWarnings(application).join("\n"),
-    /^.*healthcheck starts with.*\n.* in B, which.*$/,
-  );
+  assertMatch(foreignSyntaxFaults(application).join(), /healthcheck starts with/);
+  assertEquals(unexpandedVariables(application as never), [{
+    place: "programs.web.env",
+    name: "B",
+  }]);
 });
 
 Deno.test("a web worker with ports may close its port for a while, unless it has health", () => {
@@ -73,13 +75,11 @@ Deno.test("a web worker with ports may close its port for a while, unless it has
   }
 });
 
-Deno.test("a deploy does not warn of what healthcheck and stopGroup have solved", () => {
+Deno.test("a deploy does not warn of what healthcheck has solved", () => {
   const programs = {
     web: { http: { port: 80 }, healthcheck: "true", checkRestartMs: 60_000 },
-    worker: { command: "celery worker", protocol: "none", stopGroup: false },
   };
-  const application = readApplication({ name: "a", image: "a", programs });
-  assertEquals([...healthNotes(application), ...warningsOf(application, [], undefined)], []);
+  assertEquals(healthNotes(readApplication({ name: "a", image: "a", programs })), []);
 });
 
 Deno.test(

@@ -7,7 +7,6 @@ import { chooseUser, resolveUser } from "../../../../lib/hosting/apps/agent/imag
 import { splitCommand } from "../../../../lib/hosting/apps/config/image_programs.ts";
 import { programsOf, readApplication } from "../../../../lib/hosting/apps/config/mod.ts";
 import { checkImageUse } from "../../../../lib/hosting/apps/master/checks/image_use.ts";
-import { warningsOf } from "../../../../lib/hosting/apps/master/status/warnings.ts";
 import {
   type ImageConfig,
   remarkText,
@@ -182,13 +181,4 @@ Deno.test("with the image's users, USER and groups are resolved as in Docker", (
   for (const user of ["big", "db:big", "65536"]) {
     assertThrows(() => resolveUser({ ...files, user }), Error, "ids end at 65535");
   }
-});
-
-Deno.test("Celery gets no warning as process 1, since its pool does not get the signal", () => {
-  const countOf = (users: string, fields: object = {}) => {
-    const programs = { worker: { command: "celery worker", protocol: "none", ...fields } };
-    return warningsOf(readApplication({ ...FILE, users, programs }), [], undefined).length;
-  };
-  assertEquals([countOf("one"), countOf("one", { processOne: true })], [1, 0]);
-  assertEquals([countOf("image"), countOf("image", { processOne: false })], [0, 1]);
 });

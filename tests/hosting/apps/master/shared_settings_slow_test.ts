@@ -13,12 +13,8 @@ Deno.test("the top-level env reaches hooks and programs, and a hook's output is 
   const variables = (version: string) =>
     world.started.filter((each) => each.version === version && each.machine === 1)
       .map(({ name, env }) => `${name} ${env["DATABASE"]} ${env["MODE"]} ${env["MUSTER_APP"]}`);
-  const first = await world.deploy({ version: "v1" }, { programs });
-  assertRun(
-    first,
-    0,
-    "Note: install and migrate do not get these variables of programs: DATABASE;",
-  );
+  assertRun(await world.deploy({ version: "v1" }, { programs }), 0);
+  assertEquals(variables("v1")[1], "migrate own undefined shop");
 
   const file = { programs, env: { DATABASE: "shared", MODE: "live", MUSTER_APP: "other" } };
   assertRun(await world.deploy({ version: "v2" }, file, "--dry-run"), 0, "~ app");

@@ -107,8 +107,8 @@ test("a site needs its password through a deploy, a new password and a restart",
     assertStringIncludes([...anonymousResponses].join(), "401 ");
     assertEquals([...anonymousResponses].filter((each) => each.includes("hidden")), []);
 
-    const plan = await deploy({ basicAuth: undefined });
-    assertStringIncludes(plan, "shop/api is public, although shop/site");
+    await assertRejects(() => deploy({ basicAuth: undefined }), Error, "shop/api would be public");
+    const plan = await deploy({ basicAuth: undefined, public: true });
     assertStringIncludes(plan, "shop/api no longer asks for a password");
     await deploy();
     await assertRejects(() => muster("rollback shop"), Error, "shop/api would become public");

@@ -1,8 +1,4 @@
-import {
-  ONE_COPY_ADVICE,
-  readApplication,
-  schedulerAdvice,
-} from "../../../../hosting/apps/config/mod.ts";
+import { readApplication, schedulerIn } from "../../../../hosting/apps/config/mod.ts";
 import { PROGRAMS } from "./field_bounds.ts";
 import { SHOWN_NAME_CHARACTERS } from "./limits.ts";
 import { faultAt } from "./reader.ts";
@@ -82,7 +78,11 @@ export function procfileApplication(text: string, name: string, report: Report):
     const kind = type.name === "web"
       ? { http: { port: publicPort(type), forward: true } }
       : { protocol: "none" };
-    return [type.name, { command: commandOf(type), ...kind }] as const;
+    return [type.name, {
+      command: commandOf(type),
+      ...kind,
+      ...schedulerOf(type) && { singleton: true },
+    }] as const;
   });
   if (programs.length === 0) {
     if (release) report.omit(release, { why: 'would become "migrate", which needs a program' });
@@ -124,11 +124,20 @@ function fixedPort(command: string): string | undefined {
   return PORT.test(command) ? undefined : given.exec(own)?.[1];
 }
 
-function doubtsOf({ name, command }: ProcessType): string[] {
+/** A process type's name tells of a scheduler too. */
+function schedulerOf({ name, command }: ProcessType): ReturnType<typeof schedulerIn> {
+  if (name === "release") return undefined;
+  return schedulerIn(command, name === "web") ?? (SCHEDULER_NAME.test(name) ? "alone" : undefined);
+}
+
+function doubtsOf(type: ProcessType): string[] {
+  const { name, command } = type;
   const doubts = DOUBTS.filter(([pattern]) => pattern.test(command)).map(([, why]) => why);
-  const advice = schedulerAdvice(command) ?? (SCHEDULER_NAME.test(name) && ONE_COPY_ADVICE);
-  if (advice && name !== "release") {
-    doubts.push(`runs on every member, and each copy may start every periodic task: ${advice}`);
+  if (schedulerOf(type) === "mixed") {
+    doubts.push(
+      'includes a scheduler, so it has "singleton": true. To run it on every member, make the ' +
+        "scheduler a program of its own",
+    );
   }
   if (name === "web") return [...doubts, ...bindDoubts(command)];
   if (PORT.test(command)) doubts.push('uses $PORT, which only a program with "http" gets');

@@ -17,6 +17,7 @@
  * | what a file claims beyond its sandbox          | `claims.ts`          |
  * | what a token without `admin` may deploy        | `grant.ts`           |
  * | whether a file fits its image                  | `image_use.ts`       |
+ * | a standby of a program that seldom saves       | `saved_data.ts`      |
  * | the members that have a pool of user ids       | `user_pool.ts`       |
  * | the size of the release table                  | `space.ts`           |
  *
@@ -28,9 +29,10 @@ export { checkImageUse } from "./image_use.ts";
 export { checkNameTargets } from "./name_targets.ts";
 export { checkNeighbors, declaredByOthers, sharedHosts } from "./neighbors.ts";
 export { checkPorts, usedPorts } from "./port_owners.ts";
+export { checkSavesData } from "./saved_data.ts";
 export { bindWarnings, checkPrefixes } from "./prefixes.ts";
 export { checkProject, checkServerOfProject, ownerOf } from "./projects.ts";
-export { checkStaysProtected, protectionNotes, publicPathWarnings } from "./protected_sites.ts";
+export { checkPublicPaths, checkStaysProtected, protectionNotes } from "./protected_sites.ts";
 export { checkSharedProxyProtocol } from "./proxy_protocol.ts";
 export {
   checkSameEnvironment,

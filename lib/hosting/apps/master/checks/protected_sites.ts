@@ -4,6 +4,7 @@
  */
 import { ClusterError } from "../../../../base/core/mod.ts";
 import { hostRank, siteHosts, sitePrefix } from "../../../routes/mod.ts";
+import type { HttpEntry } from "../../../workers/configuration/mod.ts";
 import type { Application } from "../../config/mod.ts";
 import { type AppRecord, type Release, releaseOf } from "../../records.ts";
 import { isSharedSecret, loginSecrets } from "../../secret_scope.ts";
@@ -27,21 +28,24 @@ interface Loss {
 }
 
 /**
- * Warns of each public program that serves a path under a protected one. An environment, such as
- * staging, is usually protected as a whole, so if it has any protected program, every public one
- * gets a warning.
+ * Refuses a public program that serves a path under a protected one, unless it says `public`. An
+ * environment, such as staging, is usually protected as a whole, so there any path counts.
  */
-export function publicPathWarnings(application: Application): string[] {
+export function checkPublicPaths(application: Application): void {
   const programs = webPrograms(application);
   const isEnvironment = application.environmentOf !== undefined;
-  return programs.filter((each) => !isProtected(each)).flatMap((open) => {
+  for (const open of programs) {
+    if (isProtected(open) || (open.http as HttpEntry).public) continue;
     const other = programs.find((each) =>
       isProtected(each) && (isEnvironment || covers(each, open))
     );
-    if (other === undefined) return [];
-    return `${open.name} is public, although ${other.name} has "${guardsOf(other)[0]}": ` +
-      "unless you mean that, add it to both";
-  });
+    if (other === undefined) continue;
+    throw new ClusterError(
+      "BAD_REQUEST",
+      `${open.name} would be public, although ${other.name} has "${guardsOf(other)[0]}": add ` +
+        'that to both, or set "public": true in its "http"',
+    );
+  }
 }
 
 /** What the operator must know if `next` adds or removes a guard. */

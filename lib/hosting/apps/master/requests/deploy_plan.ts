@@ -1,5 +1,4 @@
-import { autoHosts } from "../../certificate_users.ts";
-import { type Application, needsIsolation } from "../../config/mod.ts";
+import { needsIsolation } from "../../config/mod.ts";
 import { type AppRequest, type DeployPlan, remarkText } from "../../protocol/mod.ts";
 import { holdersOf, releaseOf } from "../../records.ts";
 import { onHolders, place } from "../../placement/mod.ts";
@@ -28,7 +27,7 @@ export async function planDeploy(
   { request, apps, isRestricted }: PlanRequest,
 ): Promise<DeployPlan> {
   const { roster, placer } = driver;
-  const proposal = await proposalOf(request, apps);
+  const proposal = await proposalOf(request, apps, dependencies.version);
   const { before, application } = proposal;
   const { record, ...checked } = await checks.plan(apps, proposal);
   const planned = { ...record, ...checked.volumes && { volumes: checked.volumes.volumes } };
@@ -58,8 +57,7 @@ export async function planDeploy(
     loginSecrets(application),
   );
   const volumeOn = checked.volumes?.chosen;
-  const uncertified = certificateWarnings(dependencies, application);
-  const warnings = [...lost, ...logins ?? [], ...uncertified, ...plan.warnings];
+  const warnings = [...lost, ...logins ?? [], ...plan.warnings];
   const { view: hostLoss, ...advice } = driver.assess().forecast(planned, application, placement, {
     isolates: roster.hosts().every(({ isTrusted, isolates }) => !isTrusted || isolates !== false),
     usesEtcd: dependencies.consensus.stateIn !== undefined,
@@ -74,16 +72,4 @@ export async function planDeploy(
     warnings: warnings.map(remarkText),
     remarks: { notes, warnings, ...advice },
   };
-}
-
-/** Warns of host names that will fail every HTTPS handshake, although the deploy succeeds. */
-function certificateWarnings(
-  { certificates }: MasterDependencies,
-  { programs }: Application,
-): string[] {
-  const obstacle = certificates()?.obstacle();
-  if (obstacle === undefined) return [];
-  const hosts = new Set(Object.values(programs).flatMap(autoHosts));
-  return [...hosts].filter((host) => !certificates()?.has(host))
-    .map((host) => `${host} gets no certificate yet. ${obstacle}`);
 }

@@ -1,6 +1,17 @@
 import { ClusterError, type JsonObject, messageOf } from "../../../../base/core/mod.ts";
-import { type Application, asWritten, checkSchedules, readApplication } from "../../config/mod.ts";
+import type { ClusterVersion } from "../../../../cluster/state/mod.ts";
+import {
+  type Application,
+  asWritten,
+  checkSchedules,
+  defaultNotes,
+  foreignSyntaxFaults,
+  readApplication,
+  withDefaults,
+} from "../../config/mod.ts";
 import { type AppRequest, imageFieldsOf } from "../../protocol/mod.ts";
+import { releaseOf } from "../../records.ts";
+import { checkPublicPaths, checkSavesData } from "../checks/mod.ts";
 import type { Proposal } from "./release_checks.ts";
 import { newRecord } from "../starts.ts";
 import { checkRequestedImages } from "./release_image.ts";
@@ -10,9 +21,16 @@ import type { Records } from "./find_app.ts";
 export async function proposalOf(
   request: AppRequest<"plan" | "deploy">,
   apps: Records,
+  version: ClusterVersion,
 ): Promise<Proposal> {
   const { approve, volumeOn } = request;
-  const application = await parse(request.application);
+  const { current } = await version.read();
+  const { written, application } = await parse(request.application, current >= 9);
+  checkPublicPaths(written);
+  checkSavesData(written);
+  if (Object.values(application.programs).some(({ replace }) => replace === "overlap")) {
+    await version.require(9, '"replace": "overlap"');
+  }
   checkRequestedImages(request, application);
   const before = apps.get(application.name) ?? newRecord(application.name);
   return {
@@ -21,17 +39,23 @@ export async function proposalOf(
     number: before.lastRelease + 1,
     application,
     ...imageFieldsOf(request),
+    notes: defaultNotes(written, application, releaseOf(before, before.live)?.application),
     approve,
     volumeOn,
     ...request.op === "plan" && { assumedSecrets: request.assumedSecrets },
   };
 }
 
-async function parse(given: JsonObject): Promise<Application> {
+async function parse(
+  given: JsonObject,
+  mayShareEnv: boolean,
+): Promise<Record<"written" | "application", Application>> {
   try {
-    const application = readApplication(asWritten(given));
-    await checkSchedules(application);
-    return application;
+    const written = readApplication(asWritten(given));
+    await checkSchedules(written);
+    const [fault] = foreignSyntaxFaults(written);
+    if (fault !== undefined) throw new TypeError(fault);
+    return { written, application: withDefaults(written, mayShareEnv) };
   } catch (cause) {
     throw new ClusterError("BAD_REQUEST", messageOf(cause), { cause });
   }

@@ -8,9 +8,9 @@ import { ClusterError } from "../../../../base/core/mod.ts";
 import { withVersionMarks } from "../../../../base/previous_release/mod.ts";
 import { heldError } from "../../../../cluster/state/mod.ts";
 import type { SecretVersions } from "../../../secrets/mod.ts";
+import { autoHosts } from "../../certificate_users.ts";
 import {
   type Application,
-  foreignSyntaxFaults,
   hasMigration,
   limitsNetwork,
   needsIsolation,
@@ -74,6 +74,8 @@ export interface Proposal extends ReleaseImages {
   /** The number of the release. */
   readonly number: number;
   readonly application: Application;
+  /** Which defaults of a deploy are news. */
+  readonly notes?: readonly string[];
   /** The members that the deploy approves to run the application. */
   readonly approve?: readonly string[] | undefined;
   /** The member that a deploy wants its new volumes on. */
@@ -148,11 +150,12 @@ export class ReleaseChecks {
     checkHosts(record, application, hosts, isDeploy ? majorityOf(record, hosts) : 1);
     const live = releaseOf(record, record.live)?.application;
     if (isDeploy) checkMigrator(application, hosts);
-    if (isDeploy) checkForeignSyntax(application, live);
     checkForwarded(application, apps.values());
     checkSiteRaces(application, live, apps.values(), hosts);
     checkPrefixes(application, live, apps.values());
+    if (isDeploy) this.#checkCertificates(application, live);
     const notes = [
+      ...proposal.notes ?? [],
       ...poolNotes,
       ...usedImagesOf(proposal).flatMap(({ image, key }) =>
         checkImageUse(application, image.config, key)
@@ -253,6 +256,18 @@ export class ReleaseChecks {
     throw new ClusterError("NO_SPACE", `The table of releases is full, and ${reason}`);
   }
 
+  /** Refuses a new host name that would fail every HTTPS handshake. */
+  #checkCertificates(application: Application, live: Application | undefined): void {
+    const certificates = this.#dependencies.certificates();
+    const obstacle = certificates?.obstacle();
+    if (obstacle === undefined) return;
+    const hostsOf = (each?: Application) => Object.values(each?.programs ?? {}).flatMap(autoHosts);
+    const served = hostsOf(live);
+    const host = hostsOf(application).find((is) => !served.includes(is) && !certificates?.has(is));
+    if (host === undefined) return;
+    throw new ClusterError("BAD_REQUEST", `${host} would get no certificate. ${obstacle}`);
+  }
+
   #checkPatroniStore(): void {
     const { log } = this.#dependencies.state;
     if (this.#driver.stores !== undefined) return;
@@ -287,16 +302,6 @@ export class ReleaseChecks {
 /** Whether a record counts toward the limit of `APPS` applications. */
 export function countsTowardLimit(record: AppRecord): boolean {
   return isDeployed(record) || hasVolumes(record) || Boolean(record.redirect);
-}
-
-/**
- * Refuses Docker syntax that cannot work here. A mistake that the live release already has is
- * tolerated, so that a running application can still be deployed.
- */
-function checkForeignSyntax(application: Application, live: Application | undefined): void {
-  const tolerated = live === undefined ? [] : foreignSyntaxFaults(live);
-  const added = foreignSyntaxFaults(application).find((fault) => !tolerated.includes(fault));
-  if (added !== undefined) throw new ClusterError("BAD_REQUEST", added);
 }
 
 function checkCount(apps: Records, application: Application): void {

@@ -44,7 +44,7 @@ export class RolloutRequests {
 
   /** Starts the rollout of a new release. */
   async deploy(request: AppRequest<"deploy">, apps: Records): Promise<RolloutView> {
-    const proposal = await proposalOf(request, apps);
+    const proposal = await proposalOf(request, apps, this.#dependencies.version);
     const { before, number, application } = proposal;
     const repeated = this.#repeated(before, request);
     if (repeated !== undefined) return repeated;

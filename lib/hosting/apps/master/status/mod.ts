@@ -8,7 +8,7 @@
  * | what a deploy says about the loss of a host    | `host_loss.ts`  |
  * | host names, ports and `once` programs          | `images.ts`     |
  * | what needs attention                           | `problems.ts`   |
- * | likely mistakes in a valid file                | `warnings.ts`   |
+ * | what a deploy cannot know                      | `warnings.ts`   |
  * | a release's variables and secrets' names       | `variables.ts`  |
  * | what operators see                             | `views.ts`      |
  *

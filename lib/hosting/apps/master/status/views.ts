@@ -22,7 +22,6 @@ import {
   type ReleaseImage,
   type ReleaseView,
   type Remark,
-  remarkText,
   type RolloutView,
   type SiteView,
   type VolumeView,
@@ -50,7 +49,7 @@ import { getsSecret } from "../../secret_scope.ts";
 import { isPlaced, type Placement } from "../../placement/mod.ts";
 import type { Host } from "../members/mod.ts";
 import { strayNote } from "../starts.ts";
-import { certificateNotes, healthNotes, snapshotWarnings, warningsOf } from "./warnings.ts";
+import { certificateNotes, healthNotes, replicaWarnings } from "./warnings.ts";
 import { layerBytes } from "../../files/mod.ts";
 
 /** Describes a rollout. Output may contain anything, so viewers do not get it. */
@@ -138,13 +137,11 @@ export function appView(
     );
   }
   const shared = live === undefined ? [] : sharedHosts(live.application, all);
-  const warnings = live === undefined
-    ? []
-    : warningsOf(live.application, admitted, placement, awaitsHosts(record, hosts)).map(remarkText)
-      .concat(
-        shared,
-        bindWarnings(live.application, all),
-      );
+  const warnings = live === undefined ? [] : [
+    ...awaitsHosts(record, hosts) ? [] : replicaWarnings(live.application, placement),
+    ...shared,
+    ...bindWarnings(live.application, all),
+  ];
   const forwarders = hosts
     .filter((host) => host.isTrusted && host.isPresent && reportOf(host)?.release)
     .map(({ id, name }) => ({ id, name }));
@@ -271,9 +268,11 @@ export function planView(
     programs: changes(withEnv(liveFile), withEnv(application)),
     queues,
     schedules: changesOf("schedules"),
-    warnings: warningsOf(application, admitted, placement, awaitsHosts(record, hosts))
-      .concat(sharedHosts(application, all), bindWarnings(application, all))
-      .concat(snapshotWarnings(application)),
+    warnings: [
+      ...awaitsHosts(record, hosts) ? [] : replicaWarnings(application, placement),
+      ...sharedHosts(application, all),
+      ...bindWarnings(application, all),
+    ],
     notes: [
       ...hosts.filter((host) => host.isPresent && !admitted.includes(host)).map(({ name }) =>
         `${name} may not vote, so it gets nothing until you deploy with --approve ${name}`

@@ -173,7 +173,7 @@ const FREE_FEATURES = "schema cache cache.ttlMs cache.key cache.shared";
 const FREE: Record<string, string> = {
   "": `name $schema env secrets groups groups.*.singleton volumes volumes.*.path volumes.*.perMember
     install build build.command build.outputs migrate hookTimeoutMs environments environmentOf
-    ephemeral project formerProject users volumes.*.seed volumes.*.backupProgram
+    literalEnv ephemeral project formerProject users volumes.*.seed volumes.*.backupProgram
     volumes.*.backup.database volumes.*.backup.directory volumes.*.backup.port`,
   "image.": "args context target",
   "runtime.": "args context target",
@@ -188,7 +188,7 @@ const FREE: Record<string, string> = {
   "programs.*.perService.*.": FREE_FEATURES,
   "programs.*.http.": `health tls.certSecret tls.keySecret assets accessLog
     responseTimeoutMs idleTimeoutMs maxBodyBytes affinity stripPath upstream maintenancePage
-    compress headers`,
+    compress headers public`,
   "queues.*.": `attempts backoffMs maxBackoffMs runTimeoutMs leaseMs concurrency rate rate.limit
     rate.perMs groupConcurrency groupRate groupRate.limit groupRate.perMs dedupWindowMs unique
     keepResultsMs keepResultsBytes historyMs historyBytes maxJobs maxBytes maxIds`,

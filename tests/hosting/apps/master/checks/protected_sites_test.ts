@@ -1,11 +1,11 @@
-/** Tests the notes and warnings that a deploy prints about protected sites. */
+/** Tests the notes and refusals that a deploy prints about protected sites. */
 import { assertEquals, assertMatch, assertThrows } from "@std/assert";
 import { ClusterError } from "../../../../../lib/base/core/mod.ts";
 import { type Application, readApplication } from "../../../../../lib/hosting/apps/config/mod.ts";
 import {
+  checkPublicPaths,
   checkStaysProtected,
   protectionNotes,
-  publicPathWarnings,
 } from "../../../../../lib/hosting/apps/master/checks/protected_sites.ts";
 import { checkSharedProxyProtocol } from "../../../../../lib/hosting/apps/master/checks/proxy_protocol.ts";
 import type { Host } from "../../../../../lib/hosting/apps/master/members/mod.ts";
@@ -43,10 +43,10 @@ Deno.test("a deploy says when a path gains or loses its password, whichever prog
 });
 
 // An environment, such as staging, is usually meant to be protected as a whole.
-Deno.test("a public / with a protected /admin gets a warning only in an environment", () => {
-  assertEquals(publicPathWarnings(fileOf({ web, admin })), []);
+Deno.test("a public / with a protected /admin is refused only in an environment", () => {
+  checkPublicPaths(fileOf({ web, admin }));
   const staging = fileOf({ web, admin }, { name: "shop-test", environmentOf: "shop" });
-  assertMatch(publicPathWarnings(staging).join(), /^shop-test\/web is public/);
+  assertThrows(() => checkPublicPaths(staging), Error, "shop-test/web would be public");
 });
 
 Deno.test("a deploy notes the loss of any protection, and a rollback needs its number for it", () => {
@@ -67,8 +67,8 @@ Deno.test("a deploy notes the loss of any protection, and a rollback needs its n
     const other = fileOf({ open, staff: site({ basicAuth: "A" }) });
     assertThrows(() => rollBack(live, other), Error, `would lose "${Object.keys(guard)}"`);
     const withHook = fileOf({ staff: site(guard), hook: site({ path: "/hook" }) });
-    assertMatch(publicPathWarnings(withHook).join(), new RegExp(`has "${Object.keys(guard)}"`));
-    assertEquals(publicPathWarnings(fileOf({ all: site({ ...open.http, ...guard }), web })), []);
+    assertThrows(() => checkPublicPaths(withHook), Error, `has "${Object.keys(guard)}"`);
+    checkPublicPaths(fileOf({ all: site({ ...open.http, ...guard }), web }));
   }
 });
 

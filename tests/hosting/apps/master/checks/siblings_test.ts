@@ -214,7 +214,7 @@ Deno.test("deploying staging before production warns of names that both would us
   const file = { queues: { mail: {} }, environments: { staging: {} } };
   assertRun(await world.deploy(V1, file, ...STAGING), 0, 'also gives shop: the queue "mail"');
   assert(!(await world.succeed("deploy", "/shop", ...STAGING)).includes("also gives"));
-  const programs = { web: { command: "web", http: { domain: "shop.example.com" } } };
+  const programs = { web: { command: "web", http: { port: 80, hosts: ["shop.example.com"] } } };
   const later = await world.deploy(V1, { ...file, programs }, ...STAGING, "--dry-run");
   assertRun(later, 0, 'also gives shop: the host "shop.example.com"');
 });

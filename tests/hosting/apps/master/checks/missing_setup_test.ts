@@ -1,0 +1,43 @@
+import { assertEquals } from "@std/assert";
+import type { JsonObject } from "../../../../../lib/base/core/mod.ts";
+import { DeployWorld } from "../../deploy_world.ts";
+
+const VOLUMES = { volumes: { files: { path: "storage" } } };
+
+Deno.test("a standby of Redis is refused until its command says how it saves", async () => {
+  const flags = ["--deploys", "--isolate"];
+  using world = await DeployWorld.of([flags]);
+  async function isRefused(command: string): Promise<boolean> {
+    const programs = { app: { command, protocol: "none" } };
+    const file = { ...VOLUMES, standby: true, programs };
+    const { code, err } = await world.deploy({ version: "v0" }, file, "--dry-run");
+    assertEquals(
+      code !== 0,
+      /shop\/app .*once an hour.*--appendonly yes.*starts empty/.test(err),
+      err,
+    );
+    return code !== 0;
+  }
+  assertEquals(await isRefused("valkey-server --dir storage"), true);
+  assertEquals(await isRefused("redis-server --dir storage --appendonly yes"), false);
+  assertEquals(await isRefused("redis-server --appendonly no"), false);
+  assertEquals(await isRefused("redis-server redis.conf"), false);
+});
+
+Deno.test("a domain is refused before certs setup", async () => {
+  using world = await DeployWorld.of([["--deploys"]]);
+  async function isRefused(http: JsonObject): Promise<boolean> {
+    const programs = { app: { command: "web", http } };
+    const { code, err } = await world.deploy({ version: "v0" }, { programs }, "--dry-run");
+    assertEquals(code !== 0, /shop\.test would get no certificate.* certs setup/.test(err), err);
+    return code !== 0;
+  }
+  assertEquals(await isRefused({ domain: "shop.test" }), true);
+  assertEquals(await isRefused({ port: 3000, hosts: ["shop.test"] }), false);
+
+  // This CA never answers, so its settings are stored unverified.
+  using ca = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+  const directory = `https://127.0.0.1:${ca.addr.port}/`;
+  await world.succeed("certs", "setup", "--email", "a@shop.test", "--directory", directory);
+  assertEquals(await isRefused({ domain: "shop.test" }), false);
+});
