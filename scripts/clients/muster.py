@@ -66,11 +66,11 @@ from typing import Callable
 from typing import Iterator
 from typing import NamedTuple
 from typing import NamedTuple, Sequence
-from typing import TYPE_CHECKING, Any
 from typing import TYPE_CHECKING, Any, AsyncIterator, Awaitable, Callable, Coroutine
 from typing import TYPE_CHECKING, Any, Awaitable, Callable, Coroutine, TypeVar
 from typing import TYPE_CHECKING, Any, Callable
 from typing import TYPE_CHECKING, Any, Callable, Iterator
+from typing import TYPE_CHECKING, Any, Collection
 import builtins
 import functools
 import hashlib
@@ -3035,6 +3035,24 @@ def is_note(name: str) -> bool:
     return name.endswith("#0")
 
 
+class FloatNames:
+    """Saved names that show a step's value as 20.0, although every replay gets it as 20."""
+
+    def __init__(self, saved: Collection[str]) -> None:
+        whole = {_without_zero_fractions(name): name for name in saved if ".0" in name}
+        self._saved_as = {name: old for name, old in whole.items() if name not in saved}
+
+    def saved_as(self, name: str) -> str:
+        """Returns the name under which a call's outcome was saved, so that it is not repeated."""
+        if self._saved_as and self._saved_as.get(whole := _without_zero_fractions(name)) == name:
+            del self._saved_as[whole]  # The handler still uses that name: the other is a new step.
+        return self._saved_as.get(name, name)
+
+
+def _without_zero_fractions(name: str) -> str:
+    return re.sub(r"(?<![A-Za-z0-9.])([0-9]+)\.0(?!\.?[0-9])", r"\1", name)
+
+
 class StepRecords:
     """What earlier runs recorded, by name."""
 
@@ -3610,6 +3628,7 @@ class JobSteps:
         self.is_cancelled = bool(job.message.get("workflow", {}).get("cancelled"))
         # While the latest call raised CANCELLED after a failure: its name, and the failed step's.
         self._interrupted: tuple[str, str] | None = None
+        self._read_saved_names()
         self._read_checkpoint_notes()
 
     @property
@@ -3630,6 +3649,7 @@ class JobSteps:
             with self._storing("steps"):
                 page = self._writer.send({"op": "steps", "id": self._job.id, "from": page["next"]})
             self._records.add(page["records"])
+        self._read_saved_names()
         self._read_checkpoint_notes()
         for note in self._records.notes:
             next_work = self._records.next_work.get(note["index"])
@@ -3854,7 +3874,7 @@ class JobSteps:
         with self._run.changed:
             if self._is_workflow and self._run.is_over:
                 raise Suspended
-            call = self._calls.begin(name, self._scope())
+            call = self._calls.begin(self._float_names.saved_as(name), self._scope())
             recorded = call.recorded
             if kind == "step":
                 self._interrupted = None
@@ -3900,6 +3920,10 @@ class JobSteps:
             error = error_of_record(record["error"])
             call.scope.failed(call, error)
         raise error
+
+    def _read_saved_names(self) -> None:
+        keys = self._job.checkpoint if isinstance(self._job.checkpoint, dict) else {}
+        self._float_names = FloatNames({*keys, *self._records.main, *self._records.backoffs})
 
     def _read_checkpoint_notes(self) -> None:
         if isinstance(self._job.checkpoint, dict):

@@ -167,6 +167,29 @@ export const BLOCKING_CASES: typeof WORKFLOW_CASES = {
   },
 };
 
+/** Only Python prints a whole number as `20.0`. */
+export const PYTHON_CASES: typeof WORKFLOW_CASES = {
+  async "a step that an earlier version named after a float is not repeated"(fixture) {
+    for (const historyMs of [0, HOUR_MS]) {
+      await using flows = await flowQueue(fixture, { historyMs });
+      await flows.stop();
+      await flows.put("old", [["step", "refund 20"], NAP, ["step", "ship"]]);
+      {
+        await using _ = flows.queue.work(async (job) => {
+          await job.step("refund 20.0", () => "refunded");
+          await job.dead();
+        });
+        await flows.failure("old");
+      }
+      await flows.queue.retry();
+      await flows.work();
+      assertEquals([await flows.result("old"), flows.ran], [["refunded", null, "ship"], ["ship"]]);
+      await flows.put("new", [["step", "fee 2.0"], NAP, ["step", "fee 2"], NAP]);
+      assertEquals(await flows.result("new"), ["fee 2.0", null, "fee 2", null]);
+    }
+  },
+};
+
 /** The cases, by name. */
 export const WORKFLOW_CASES: Record<string, (fixture: LibraryFixture) => Promise<void>> = {
   async "history, groups and a producer's id are administered"({ client }) {

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import traceback
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Collection
 
 from ._codec import Message
 from ._errors import ERROR_CHARACTERS, ClusterError, error_text
@@ -83,6 +83,24 @@ def record_name(key: str) -> str:
 def is_note(name: str) -> bool:
     """No step's name in a record ends like this."""
     return name.endswith("#0")
+
+
+class FloatNames:
+    """Saved names that show a step's value as 20.0, although every replay gets it as 20."""
+
+    def __init__(self, saved: Collection[str]) -> None:
+        whole = {_without_zero_fractions(name): name for name in saved if ".0" in name}
+        self._saved_as = {name: old for name, old in whole.items() if name not in saved}
+
+    def saved_as(self, name: str) -> str:
+        """Returns the name under which a call's outcome was saved, so that it is not repeated."""
+        if self._saved_as and self._saved_as.get(whole := _without_zero_fractions(name)) == name:
+            del self._saved_as[whole]  # The handler still uses that name: the other is a new step.
+        return self._saved_as.get(name, name)
+
+
+def _without_zero_fractions(name: str) -> str:
+    return re.sub(r"(?<![A-Za-z0-9.])([0-9]+)\.0(?!\.?[0-9])", r"\1", name)
 
 
 class StepRecords:

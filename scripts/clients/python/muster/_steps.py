@@ -18,6 +18,7 @@ from ._step_notes import StepNote
 from ._step_records import (
     NUMBERED_STEP,
     STEPS_MARK,
+    FloatNames,
     StepRecords,
     clip,
     code_of,
@@ -128,6 +129,7 @@ class JobSteps:
         self.is_cancelled = bool(job.message.get("workflow", {}).get("cancelled"))
         # While the latest call raised CANCELLED after a failure: its name, and the failed step's.
         self._interrupted: tuple[str, str] | None = None
+        self._read_saved_names()
         self._read_checkpoint_notes()
 
     @property
@@ -148,6 +150,7 @@ class JobSteps:
             with self._storing("steps"):
                 page = self._writer.send({"op": "steps", "id": self._job.id, "from": page["next"]})
             self._records.add(page["records"])
+        self._read_saved_names()
         self._read_checkpoint_notes()
         for note in self._records.notes:
             next_work = self._records.next_work.get(note["index"])
@@ -372,7 +375,7 @@ class JobSteps:
         with self._run.changed:
             if self._is_workflow and self._run.is_over:
                 raise Suspended
-            call = self._calls.begin(name, self._scope())
+            call = self._calls.begin(self._float_names.saved_as(name), self._scope())
             recorded = call.recorded
             if kind == "step":
                 self._interrupted = None
@@ -418,6 +421,10 @@ class JobSteps:
             error = error_of_record(record["error"])
             call.scope.failed(call, error)
         raise error
+
+    def _read_saved_names(self) -> None:
+        keys = self._job.checkpoint if isinstance(self._job.checkpoint, dict) else {}
+        self._float_names = FloatNames({*keys, *self._records.main, *self._records.backoffs})
 
     def _read_checkpoint_notes(self) -> None:
         if isinstance(self._job.checkpoint, dict):
