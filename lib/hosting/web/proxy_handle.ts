@@ -1,4 +1,11 @@
-import { ClusterError, Ending, maskedSecrets, messageOf, type Timer } from "../../base/core/mod.ts";
+import {
+  ClusterError,
+  Ending,
+  maskedSecrets,
+  messageOf,
+  type Timer,
+  withoutSecrets,
+} from "../../base/core/mod.ts";
 import { siteHosts } from "../routes/mod.ts";
 import { readWhole } from "../../base/whole_files/mod.ts";
 import {
@@ -292,7 +299,10 @@ class ProxyHandle implements WebProxy {
     for (const each of traffic) this.#totalsOf(each.program)?.add(each);
     for (const [route, line] of log) {
       const context = this.#routes.get(route)?.context;
-      context?.log?.(this.#masked(line, context));
+      if (context?.log === undefined) continue;
+      const masked = this.#masked(line, context);
+      // A visitor's own credential, as in `?token=`.
+      context.log(masked.includes("?") ? withoutSecrets(masked) : masked);
     }
   }
 

@@ -1,9 +1,11 @@
 /**
  * Decides which of a process's secrets are masked in its output. A Compose project's deploy stores
  * every value of its environment files as a *staged* secret, and masking a host's or user's name
- * would make the logs useless. So staged values that look like settings stay readable.
+ * would make the logs useless. So a staged value stays readable if both it and its name look like a
+ * setting.
  */
 import type { ProgramStart } from "../ports/processes.ts";
+import { withoutSecrets } from "./secrets.ts";
 
 const CREDENTIAL_NAME =
   /PASS|PAS?W|PS?W|KENNWORT|SENHA|CONTRASE|CLAVE|LOGIN|SECRET|TOKEN|KEY|SALT|PEPPER|CRED|AUTH|PRIV|SIGN|CRYPT|CIPHER|HASH|SEED|COOKIE|JWT|PSK|LICEN|HOOK|DSN|CODE|(^|_)(PIN|OTP|PAT|SK|MDP)(_|$)/i;
@@ -13,6 +15,19 @@ const CREDENTIAL_NAME =
  */
 const SETTING_NAME =
   /(^|_)(HOST(NAME)?|PORT|USER(NAME)?|NAME|TITLE|DB|DATABASE|DOMAIN|DIR|FILE|TTL|DRIVER|PROVIDERS?|TYPE|METHOD|MODE)$/i;
+/** Names with these words are settings too, unless they match `CREDENTIAL_NAME`. */
+const SETTING_WORD = new RegExp(
+  `(^|_)(${
+    `ENV(IRONMENT)? STAGE LEVEL TZ (TIME)?ZONE LANG(UAGE)? LOCALE COUNTRY CURRENCY CHARSET ENCODING
+  UR[LI] ENDPOINT ORIGINS? HOSTS SERVER ADDR(ESS)? IP PROTOCOL SCHEME SCHEMA E?MAIL FROM SENDER
+  LOCATION PATH FOLDER BUCKET REGION PREFIX VERSION TAG IMAGE FORMAT BACKEND ENGINE ADAPTER STORAGE
+  CONNECTION CHANNEL QUEUE THEME SIZE MEMORY LIMIT MAX MIN COUNT WORKERS THREADS TIMEOUT INTERVAL
+  P?[UG]ID ENABLED? DISABLED? DEBUG`.split(/\s+/).join("|")
+  })(_|$)`,
+  "i",
+);
+/** A file's path says what it is under any name. */
+const PATH = /^\.{0,2}\//;
 /** Names in which such an ending only says whose credential it is, as in `PASSWORD_DB`. */
 const OWNED_CREDENTIAL =
   /(PASS(WORD|WD|PHRASE)?|PS?WD?|KENNWORT|CRED\w*|PIN|SECRET|TOKEN|KEY|SALT)_(\w+_)?(USER|DB|DATABASE|HOST|DOMAIN)$/i;
@@ -36,19 +51,34 @@ export function maskedSecrets(
   const staged = Object.entries(secrets).filter(([name]) => names.includes(name));
   const settings = staged
     .filter(([name, value]) => !substitution?.hidden.includes(name) && isSetting(name, value));
-  // A `hidden` secret only replaces `${NAME}`, as in an argument, so its name says nothing about
-  // its value. It stays readable only if a readable setting has the same value.
+  // An unknown name says nothing about its value, nor does that of a secret that only replaces
+  // `${NAME}`, as in an argument. Such a value stays readable only if a setting has it too.
+  const isUnknown = (name: string) =>
+    !substitution?.hidden.includes(name) && !CREDENTIAL_NAME.test(name);
   const repeats = staged.filter(([name, value]) =>
-    substitution?.names.includes(name) && settings.some(([, other]) => other === value)
+    (substitution?.names.includes(name) || isUnknown(name)) &&
+    settings.some(([, other]) => other === value)
   );
   const readable = new Map([...settings, ...repeats]);
   return Object.fromEntries(Object.entries(secrets).filter(([name]) => !readable.has(name)));
 }
 
+/** Those variables of an `envFile` that are plainly credentials, by their name or as a URL. */
+export function credentialsIn(variables: Readonly<Record<string, string>>): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(variables).filter(([name, value]) =>
+      withoutSecrets(value) !== value || (CREDENTIAL_NAME.test(name) && !isSetting(name, value))
+    ),
+  );
+}
+
 function isSetting(name: string, value: string): boolean {
   if (NEVER_SECRET.test(value)) return true;
   const hasSettingName = SETTING_NAME.test(name) && !OWNED_CREDENTIAL.test(name);
-  if (!hasSettingName && (CREDENTIAL_NAME.test(name) || value.includes(" "))) return false;
+  if (!hasSettingName) {
+    if (CREDENTIAL_NAME.test(name) || value.includes(" ")) return false;
+    if (!SETTING_WORD.test(name) && !PATH.test(value)) return false;
+  }
   if (HAS_CREDENTIAL.test(value)) return false;
   return value.split(/[ ,./:@_-]/).every((word) => ORDINARY_WORD.test(word));
 }

@@ -1,5 +1,6 @@
 import {
   ClusterError,
+  credentialsIn,
   type Processes,
   type ProgramStart,
   type UsageOfGroups,
@@ -60,10 +61,26 @@ export function startOf(
     ? {}
     : { MUSTER_GROUP_TOKEN: String(token) };
   const variables = { ...fileEnv, ...secrets, ...env, ...added.env, ...identity, ...group };
-  return startIn({ cwd, env: variables, secrets, isolation }, {
+  return startIn({
+    cwd,
+    env: variables,
+    secrets: withFileSecrets(plan, variables, secrets),
+    isolation,
+  }, {
     command,
     ...plan.stopSignal && { stopSignal: plan.stopSignal },
     isDaemon: supervision.protocol === "none",
     stopTimeoutMs: supervision.stopTimeoutMs,
   });
+}
+
+/** Adds the credentials that a process gets from its `envFile`, so that they are masked too. */
+export function withFileSecrets(
+  { envFile, fileEnv = {} }: Pick<ProgramPlan, "envFile" | "fileEnv">,
+  variables: ProgramPlan["env"],
+  secrets: ProgramStart["secrets"],
+): ProgramStart["secrets"] {
+  const inUse = Object.entries(envFile === undefined ? {} : credentialsIn(fileEnv))
+    .filter(([name, value]) => variables[name] === value);
+  return inUse.length === 0 ? secrets : { ...Object.fromEntries(inUse), ...secrets };
 }

@@ -22,6 +22,9 @@ const SETTINGS = {
   NODE_ENV: "production",
   LOG_LEVEL: "INFO",
   TZ: "Europe/Berlin",
+  MAX_UPLOAD_SIZE: "512mb",
+  MEDIA: "/srv/media",
+  TENANT: "shop",
   UPLOAD_LOCATION: "./library",
 };
 const CREDENTIALS = {
@@ -54,6 +57,8 @@ const CREDENTIALS = {
   CONNECTION: "Host=db;Password=summer",
   STRIPE: "sk_live_4eC39HqLyjWDarjtT1zdp7dc",
   ADMIN: "Summer2024!",
+  ROOT: "summer",
+  DOOR: "483920",
   COMMAND_2_0A1B2C3D: "redis-server --requirepass summer",
   CERTIFICATE: "first\nsecond",
 };

@@ -15,6 +15,13 @@ Deno.test("a worker is started with its folder and variables, and with the token
   });
 });
 
+Deno.test("the credentials in an envFile are masked, and override nothing", () => {
+  const masked = { DB_PASSWORD: "summer", DATABASE: "postgres://shop:winter@db/shop" };
+  const fileEnv = { ...masked, GREETING: "hello", AUTH_MODE: "strict", API_KEY: "default" };
+  const { secrets } = startOf({ ...PLAN, envFile: ".env", fileEnv, env: { API_KEY: "own" } });
+  assertEquals(secrets, masked);
+});
+
 Deno.test("a memory limit needs a way to measure memory", async () => {
   const checked: unknown[] = [];
   const machine = (canTell: boolean) => ({
