@@ -143,6 +143,7 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
   "apps/placement": "wire",
   logs: "wire part client",
   secrets: "rpc part consensus state/store state security",
+  exclusions: "",
   web: "routes",
   certificates: "rpc part consensus state/store state security web",
   "workers/supervision": "",
@@ -150,7 +151,7 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
   workers: `streams wire transport rpc part security/rules state middleware web workers/supervision
     workers/switching routes`,
   "apps/config": "rpc queues apps/placement web workers routes",
-  "apps/files": "streams rpc part web apps/config routes",
+  "apps/files": "streams rpc part exclusions web apps/config routes",
   apps: `streams wire transport rpc part membership/swim membership consensus state/store state
     queues apps/placement logs secrets web certificates workers apps/config apps/files routes`,
   backups: `streams transport rpc part membership/swim membership consensus state/store state
@@ -175,7 +176,7 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
     certificates workers apps backups metrics history alerts`,
   cli: `streams wire rehearsal security/rules state/store state pubsub/fanout pubsub queues
     transactions client etcd logs secrets certificates workers apps/config apps/files apps backups
-    postgres problems alerts tracing console_api node routes`,
+    postgres problems alerts tracing console_api node routes exclusions`,
   "main.ts": "web backups cli",
   "mod.ts": `wire security/rules state queues transactions client etcd tracing connect console_api
     node`,

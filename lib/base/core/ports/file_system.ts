@@ -43,6 +43,8 @@ export interface FileSystem {
    * early once it has yielded more than `limit` bytes.
    */
   read(path: string, limit: number): AsyncIterable<Uint8Array>;
+  /** A file's contents at once. It throws if they are longer than `limitBytes`. */
+  readWhole(path: string, limitBytes: number): Uint8Array;
   /** Reads from `position` into a buffer, and returns the bytes read: 0 if the file is gone. */
   readAt(path: string, position: number, into: Uint8Array): Promise<number>;
   /** Writes at `position`, in a thread. Position 0 creates the file, for its owner alone. */

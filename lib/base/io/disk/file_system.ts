@@ -2,6 +2,7 @@ import { readdir } from "node:fs/promises";
 import { ClusterError, diskMessageOf, type FileInfo, type FileSystem } from "../../core/mod.ts";
 import { diskSpace } from "../measure_disk.ts";
 import { checkFilePermission } from "../read_file.ts";
+import { readWholeSync } from "../../whole_files/mod.ts";
 import { withReserve } from "./ballast.ts";
 import { forIsolation } from "./confined_files.ts";
 import { diskRoom, inodeRoom } from "./disk_space.ts";
@@ -32,6 +33,7 @@ export const SYSTEM_FILES: FileSystem = {
   info,
   list: (directory) => readdir(directory).catch((error) => orAbsent(error, [])),
   read: pooledReader(),
+  readWhole: readWholeSync,
   async readAt(path, position, into) {
     // A volume's source may be anywhere, and a prompt would stop the node.
     checkFilePermission("read", path);

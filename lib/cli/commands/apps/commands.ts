@@ -62,7 +62,8 @@ export const deployCommand: Command = {
   ],
   details: 'DIR (default: the current directory) has a services.json with a "name". Its files go ' +
     "to every member that was started with --deploys, except .git, .env*, *.env, node_modules if " +
-    'there is an "install", and what .musterignore lists. Only changed files are sent. ' +
+    'there is an "install", what .musterignore lists or else git ignores, and tokens. ' +
+    "Only changed files are sent. " +
     "A Dockerfile obeys .dockerignore instead, and is refused if COPY . . picks up a .env file.\n" +
     'The cluster runs "install" on every member and "migrate" on one, declares the queues and ' +
     "schedules, and switches one member at a time. If anything fails, all members return to the " +

@@ -37,6 +37,7 @@ import {
   environmentWarnings,
   showMergedFile,
 } from "./environment.ts";
+import { ignoreWarnings } from "./ignore_warnings.ts";
 import { LocalFiles } from "./local_files.ts";
 import { checkProxyPorts } from "./proxy_check.ts";
 import { ByteProgress } from "./byte_progress.ts";
@@ -160,6 +161,10 @@ export async function sendRelease(
   { request, plan, packed, prepared }: PlannedRelease,
   message: string,
 ): Promise<void> {
+  if (packed.gitIgnored.length + packed.despiteGit.length > 0) {
+    const live = await liveEntries(session, plan).catch(() => undefined);
+    session.warn(ignoreWarnings(packed, live ?? []));
+  }
   const saved = local.saveCache(packed.cache);
   const members = prepared?.holders ?? plan.members;
   const source = await upload(session, context, { ...plan, members }, packed).catch(
@@ -313,6 +318,7 @@ async function describe(
   outputs: readonly string[],
 ): Promise<void> {
   const live = await liveEntries(session, plan);
+  session.warn(ignoreWarnings(packed, live ?? []));
   const isInput = ([path]: Entry) => !outputs.some((output) => overlaps(path, output));
   const files = changesBetween(live?.filter(isInput) ?? [], packed.entries.filter(isInput));
   // The report has the same remarks as strings.

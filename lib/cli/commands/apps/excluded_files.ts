@@ -7,7 +7,12 @@ import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import { posix } from "node:path";
 import { text } from "node:stream/consumers";
-import { ignoreRules, isDataDirectory, pathMatcher } from "../../../hosting/apps/files/mod.ts";
+import {
+  CredentialSearch,
+  ignoreRules,
+  isDataDirectory,
+  pathMatcher,
+} from "../../../hosting/exclusions/mod.ts";
 import type { ArchivedImage } from "../../../hosting/apps/images/mod.ts";
 import { decompressed, readTar } from "../../../hosting/apps/images/unpack/mod.ts";
 import { ClusterError, type FileSystem, firstNames } from "../../../base/core/mod.ts";
@@ -142,6 +147,14 @@ async function isBlank(path: string, { files, directory }: ImageProject): Promis
   return contents.split("\n").every((line) => LINE_WITHOUT_VALUE.test(line.trim()));
 }
 
+/** Whether a small file is a token, or saved logins. */
+function isCredentialFile(files: FileSystem, path: string): boolean {
+  const info = files.info(path);
+  if (info?.kind !== "file" || info.size > BLANK_ENV_BYTES) return false;
+  const { found } = new CredentialSearch().add(files.readWhole(path, BLANK_ENV_BYTES));
+  return found === "token" || found === "logins";
+}
+
 /** Whether a path is among the sources of a `COPY` or `ADD`. */
 function copiesByName(dockerfile: string, path: string): boolean {
   return dockerfile.replace(/\\\s*\n/g, "").split("\n").some((line) => {
@@ -171,6 +184,7 @@ async function listExcluded(
     if (isDirectory && isDataDirectory(files, `${directory}/${path}`)) {
       return { path, holdsSecrets: true };
     }
+    if (isCredentialFile(files, `${directory}/${path}`)) return { path, holdsSecrets: true };
     const name = posix.basename(path);
     const isEnvFile = !isDirectory && ENV_FILE.test(name);
     // A template such as `.env.example` never gets an exclusion of its own. Inside an excluded

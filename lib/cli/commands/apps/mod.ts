@@ -12,6 +12,7 @@
  * | getting the image of a deploy                   | `deploy_image.ts`    |
  * | opening an archive, and building a Dockerfile   | `local_image.ts`     |
  * | the arguments of that build                     | `build_arguments.ts` |
+ * | changes in what `.gitignore` leaves out         | `ignore_warnings.ts` |
  * | excluded files that such an image contains      | `excluded_files.ts`  |
  * | the progress of an upload or pull               | `byte_progress.ts`   |
  * | the application's directory, and the hash cache | `local_files.ts`     |

@@ -62,6 +62,8 @@ export const SPARE_AFTER_MS = 5_000;
 export const TURN_MS = 5;
 /** Milliseconds of the same in the command line, which has only Ctrl-C to attend to. */
 export const PACK_TURN_MS = 100;
+/** Paths that a note names: about one line. */
+export const NOTED_PATHS = 8;
 /** Files in an application's index of assets: the proxy reads that many in about 0.1 s. */
 export const ASSET_FILES = 50_000;
 /** Bytes of a maintenance page, which the node and its proxy hold: room for an inline logo. */

@@ -234,7 +234,7 @@ export class ManifestCheck {
 export function checkSize(count: number, bytes: number): void {
   if (count <= RELEASE_FILES && bytes <= RELEASE_BYTES) return;
   const limit = count > RELEASE_FILES ? `${RELEASE_FILES} files or directories` : "1 GiB";
-  const advice = "list what it does not need in .musterignore";
+  const advice = "list what it does not need in .gitignore or .musterignore";
   throw new ClusterError("TOO_LARGE", `The release has over ${limit}: ${advice}`);
 }
 
@@ -268,7 +268,7 @@ function targetFault(target: string, depth: number): string | undefined {
     return `${link}, which may leave the release: ".." is allowed only at the start`;
   }
   if (/^(\/|[a-z]:)/i.test(target) || climbs > depth) {
-    return `${link}, which leaves the release: copy the file, or list the link in .musterignore`;
+    return `${link}, which leaves the release: copy the file, or list the link in .gitignore or .musterignore`;
   }
   return undefined;
 }

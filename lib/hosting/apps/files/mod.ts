@@ -13,8 +13,8 @@
  * |----------------------------------------------------|---------------------|
  * | the interface that a rollout uses                  | `release_store.ts`  |
  * | the manifest's format, and what it may contain     | `manifest.ts`       |
- * | listing and hashing a directory; `.musterignore`   | `pack.ts`           |
- * | what is uploaded beside an image                   | `named_files.ts`    |
+ * | listing and hashing a directory                    | `pack.ts`           |
+ * | the files that an application names                | `named_files.ts`    |
  * | the sources of `mounts` and `seed`                 | `mounted_files.ts`  |
  * | adding a build's outputs to a manifest             | `outputs.ts`        |
  * | what the proxy may serve from other releases       | `asset_index.ts`    |
@@ -53,15 +53,15 @@ export * from "./member_files.ts";
 export { replaceFile } from "./object_store.ts";
 export {
   ChangedFile,
+  gitIgnoredNote,
   type HashCache,
-  ignoreRules,
-  isDataDirectory,
   pack,
   type Packed,
   type PackOptions,
   packTexts,
-  pathMatcher,
 } from "./pack.ts";
+export { namedPaths } from "./named_files.ts";
+export { pathMatcher } from "../../exclusions/mod.ts";
 export * from "./release_store.ts";
 export { indexNotes, maintenancePages, staticDirectories, staticIndexOf } from "./site_files.ts";
 export {

@@ -45,6 +45,11 @@ export function mountedFilter(project: LocalProject): (path: string) => boolean 
     );
 }
 
+/** The sources of all mounts and seeds. */
+export function mountedPaths(application: Application): string[] {
+  return sourcesOf(application).map(({ path }) => path);
+}
+
 /** Rejects a source that the release lacks, or that is a file where a directory is needed. */
 export function checkMountedFiles(project: LocalProject, entries: readonly Entry[]): void {
   for (const source of sourcesOf(project.application)) {
@@ -106,7 +111,7 @@ function inside(top: string, paths: readonly string[]): string[] {
 }
 
 /** A path, and then what it becomes as each link on it is followed. */
-function followLinks(project: LocalProject, path: string): string[] {
+export function followLinks(project: LocalProject, path: string): string[] {
   const route: string[] = [];
   let next: string | undefined = path;
   while (next !== undefined && route.length <= SOURCE_LINKS) {

@@ -6,6 +6,8 @@ import {
   diskMessageOf,
   type FileInfo,
   type FileSystem,
+  firstNames,
+  isWithin,
 } from "../../../base/core/mod.ts";
 import {
   type Application,
@@ -14,7 +16,15 @@ import {
   overlaps,
   programsOf,
 } from "../config/mod.ts";
-import { PACK_TURN_MS } from "./limits.ts";
+import {
+  type Credential,
+  CredentialSearch,
+  escapePattern,
+  Exclusions,
+  isDataDirectory,
+  loadPatterns,
+} from "../../exclusions/mod.ts";
+import { NOTED_PATHS, PACK_TURN_MS } from "./limits.ts";
 import {
   checkSize,
   encodeManifest,
@@ -27,7 +37,7 @@ import { FileTasks, pacer } from "./pacing.ts";
 import { checkSiteFiles, indexNotes } from "./site_files.ts";
 import { verified, type Wanted } from "./transfer.ts";
 import { checkMountedFiles } from "./mounted_files.ts";
-import { uploadFilter } from "./named_files.ts";
+import { neededFiles, uploadFilter } from "./named_files.ts";
 
 /** For each path, the file's size, times and inode, and its hash when it had those. */
 export type HashCache = Record<string, readonly [stamp: string, hash: string]>;
@@ -42,7 +52,7 @@ export interface PackOptions {
   readonly directory: string;
   /** Its application file. */
   readonly application: Application;
-  /** The text of its `.musterignore`. */
+  /** The text of its `.musterignore`; empty if it has none. */
   readonly ignored: string;
   /** The `cache` of an earlier call. */
   readonly cache?: HashCache | undefined;
@@ -60,6 +70,10 @@ export interface Packed extends Manifest {
   readonly notes: readonly string[];
   /** What the default rules left out, shallowest first. Directories end in a slash. */
   readonly leftOut: readonly string[];
+  /** Likewise what `.gitignore` left out. */
+  readonly gitIgnored: readonly string[];
+  /** Likewise what git ignores, but is included because `.musterignore` replaces its rules. */
+  readonly despiteGit: readonly string[];
   /** Saves the next call the reading of unchanged files; `undefined` if the given one does. */
   readonly cache: HashCache | undefined;
   /** An object's bytes. It throws before it ends if the file has changed since. */
@@ -70,44 +84,16 @@ export interface Packed extends Manifest {
 export class ChangedFile extends ClusterError {
   /** Names the file. */
   constructor(path: string) {
-    const advice = "deploy again, or list it in .musterignore";
+    const advice = "deploy again, or list it in .gitignore or .musterignore";
     super("BAD_REQUEST", `${path} changed during the deploy: ${advice}`);
   }
 }
 
-/**
- * Returns which rules leave a path out, if any. A `!` rule overrides a default only if it names it:
- * otherwise `!src/**` would upload `src/.env`.
- */
-export async function ignoreRules(
-  text: string,
-  hasInstall: boolean,
-): Promise<(path: string, isDirectory: boolean) => "listed" | "default" | undefined> {
-  const lines = text.replace(/^\ufeff/, "").split(/\r\n?|\n/);
-  const overrides = lines.filter((line) => /^!.*(\.git|\.env|node_modules)[^/]*\/?\s*$/.test(line));
-  const always = ["*.env", "!*.env/", ".git", ".env*"];
-  const defaults = [...always, ...hasInstall ? ["node_modules"] : [], ...overrides];
-  const [listed, implied] = [await pathMatcher(lines), await pathMatcher(defaults)];
-  const hasRules = text.trim() !== "";
-  return (path, isDirectory) => {
-    if (hasRules && listed(path, isDirectory)) return "listed";
-    // Matching is slow, and most paths have none of these names.
-    return /\.git|\.env|node_modules/.test(path) && implied(path, isDirectory)
-      ? "default"
-      : undefined;
-  };
-}
-
-/** Returns whether a relative path matches these lines of a `.gitignore`. */
-export async function pathMatcher(
-  lines: readonly string[],
-): Promise<(path: string, isDirectory: boolean) => boolean> {
-  const { default: ignore } = await import("npm:ignore@7.0.16");
-  // macOS may store an accent as a character of its own.
-  const rules = ignore({ ignoreCase: false, allowRelativePaths: true })
-    .add(lines.map((line) => line.normalize()));
-  return (path, isDirectory) => rules.ignores(path.normalize() + (isDirectory ? "/" : ""));
-}
+const CREDENTIALS: Readonly<Record<Exclude<Credential, "embedded">, string>> = {
+  token: "a cluster's token",
+  logins: "a file of saved logins",
+  database: "a node's database",
+};
 
 /** Packs files that exist only in memory, by name. */
 export function packTexts(texts: Readonly<Record<string, string>>): Packed {
@@ -125,7 +111,8 @@ export function packTexts(texts: Readonly<Record<string, string>>): Packed {
     if (bytes === undefined) throw new ClusterError("BAD_REQUEST", `There is no object ${hash}`);
     return [bytes];
   };
-  return { ...manifest, entries, notes: [], leftOut: [], cache: undefined, read };
+  const omissions = { leftOut: [], gitIgnored: [], despiteGit: [] };
+  return { ...manifest, ...omissions, entries, notes: [], cache: undefined, read };
 }
 
 /**
@@ -136,8 +123,9 @@ export function packTexts(texts: Readonly<Record<string, string>>): Packed {
 export async function pack(options: PackOptions): Promise<Packed> {
   const { files, clock, directory, cache = {}, progress, signal } = options;
   const startedAt = clock.wallTime();
-  const { found, notes, leftOut, bytes } = await walk(options);
-  const entries: Entry[] = [];
+  const { found, notes, bytes, omissions } = await walk(options);
+  const slots: (Entry | undefined)[] = [];
+  const credentialNotes: string[] = [];
   const stamps: [string, HashCache[string]][] = [];
   const paths = new Map<string, string>();
   let [doneBytes, isCached] = [0, true];
@@ -149,7 +137,7 @@ export async function pack(options: PackOptions): Promise<Packed> {
     }
   };
   const addFile = (at: number, path: string, info: FileInfo, hash: string) => {
-    entries[at] = [path, "file", info.mode & 0o777, info.size, hash];
+    slots[at] = [path, "file", info.mode & 0o777, info.size, hash];
     paths.set(hash, path);
     if (isSettled(info, startedAt)) stamps.push([path, [stampOf(info), hash]]);
     progress?.(doneBytes += info.size, bytes);
@@ -157,25 +145,31 @@ export async function pack(options: PackOptions): Promise<Packed> {
   await using tasks = new FileTasks(clock, PACK_TURN_MS);
   for (const [at, [path, info]] of found.entries()) {
     const known = Object.hasOwn(cache, path) ? cache[path] : undefined;
-    if (info.kind === "link") entries[at] = [path, "link", files.readLink(`${directory}/${path}`)];
+    if (info.kind === "link") slots[at] = [path, "link", files.readLink(`${directory}/${path}`)];
     // The node must be able to fill the directory, and to delete it.
-    else if (info.kind !== "file") entries[at] = [path, "directory", info.mode & 0o777 | 0o700];
+    else if (info.kind !== "file") slots[at] = [path, "directory", info.mode & 0o777 | 0o700];
     else if (known?.[0] === stampOf(info) && isHash(known[1])) addFile(at, path, info, known[1]);
     else {
       isCached = false;
       await tasks.add(async () => {
         const digest = createHash("sha256");
+        const search = new CredentialSearch();
         for await (const piece of contentsOf(path, info.size)) {
           signal?.throwIfAborted();
           digest.update(piece);
+          search.add(piece);
         }
         const after = files.info(`${directory}/${path}`);
         if (after === undefined || stampOf(after) !== stampOf(info)) throw new ChangedFile(path);
-        addFile(at, path, info, digest.digest("hex"));
+        const credential = search.found;
+        if (credential === undefined) addFile(at, path, info, digest.digest("hex"));
+        else if (credential === "embedded") throw containsToken(path);
+        else credentialNotes.push(`${path} is left out: it is ${CREDENTIALS[credential]}`);
       });
     }
   }
   await tasks.finish();
+  const entries = slots.filter((entry) => entry !== undefined);
   const manifest = encodeManifest(entries);
   checkReferences(options, entries);
   checkMountedFiles(options, entries);
@@ -185,10 +179,12 @@ export async function pack(options: PackOptions): Promise<Packed> {
     entries,
     notes: [
       ...notes,
+      ...credentialNotes.sort(),
+      ...omissions.gitIgnored.length === 0 ? [] : [gitIgnoredNote(omissions.gitIgnored)],
       ...assetNotes(options.application, entries),
       ...indexNotes(options.application, entries, outputsOf(options.application)),
     ],
-    leftOut: leftOut.sort((one, other) => depthOf(one) - depthOf(other)),
+    ...omissions,
     cache: isCached ? undefined : Object.fromEntries(stamps),
     read(wanted) {
       const [object, path] = [manifest.objects.get(wanted[0]), paths.get(wanted[0])];
@@ -201,6 +197,19 @@ export async function pack(options: PackOptions): Promise<Packed> {
   };
 }
 
+/** Says that `.gitignore` leaves these paths out, and how to bring one back. */
+export function gitIgnoredNote(paths: readonly string[]): string {
+  const example = paths.find((path) => /^[^._].*\/$/.test(path)) ?? paths[0] ?? "";
+  return `.gitignore leaves out ${firstNames(paths, NOTED_PATHS)}; to send one, add a line like ` +
+    `!/${escapePattern(example)} to .musterignore`;
+}
+
+function containsToken(path: string): ClusterError {
+  const advice =
+    'give the program "allow" or a secret instead, or list the file in .gitignore or .musterignore';
+  return new ClusterError("BAD_REQUEST", `${path} contains a cluster's token: ${advice}`);
+}
+
 /** Assets are served from manifests, which lack what a hook creates on each member. */
 function assetNotes(application: Application, entries: readonly Entry[]): string[] {
   return assetDirectories(application).filter((directory) =>
@@ -209,12 +218,16 @@ function assetNotes(application: Application, entries: readonly Entry[]): string
   ).map((path) => `"assets" has no effect for ${path}: upload it, or list it in build.outputs`);
 }
 
-function depthOf(path: string): number {
-  return path.slice(0, -1).split("/").length;
+/** Shallowest first, and at each depth the directories first. */
+function byProminence(one: string, other: string): number {
+  const rank = (path: string) =>
+    path.slice(0, -1).split("/").length - (path.endsWith("/") ? .5 : 0);
+  return rank(one) - rank(other);
 }
 
+/** A cached hash also says that the file has no credential, so the stamp names that search. */
 function stampOf({ size, modifiedAt, changedAt, inode }: FileInfo): string {
-  return `${size} ${modifiedAt} ${changedAt} ${inode}`;
+  return `searched ${size} ${modifiedAt} ${changedAt} ${inode}`;
 }
 
 /** A file could change again within the same tick of the file system's clock, unnoticed. */
@@ -222,32 +235,56 @@ function isSettled({ changedAt }: FileInfo, now: number): boolean {
   return now - changedAt > (changedAt % 1_000 === 0 ? 2_000 : 50);
 }
 
+interface Listing {
+  readonly found: readonly [string, FileInfo][];
+  readonly notes: readonly string[];
+  readonly bytes: number;
+  readonly omissions: Pick<Packed, "leftOut" | "gitIgnored" | "despiteGit">;
+}
+
 /** Lists what is not left out, in the order of a manifest. */
 async function walk(
   { files, clock, directory, application, ignored, signal }: PackOptions,
-): Promise<{ found: [string, FileInfo][]; notes: string[]; leftOut: string[]; bytes: number }> {
-  const ignoredBy = await ignoreRules(ignored, application.install !== undefined);
+): Promise<Listing> {
+  const exclusions = new Exclusions(await loadPatterns(), {
+    files,
+    directory,
+    ignored: ignored || (files.info(`${directory}/.musterignore`) && ""),
+    hasInstall: application.install !== undefined,
+    needed: neededFiles({ files, directory, application }),
+  });
+  const outputs = outputsOf(application);
   const isUploaded = uploadFilter({ files, directory, application });
   const pace = pacer(clock, PACK_TURN_MS);
   const found: [string, FileInfo][] = [];
   const notes: string[] = [];
   const leftOut: string[] = [];
+  const gitIgnored: string[] = [];
+  const despiteGit: string[] = [];
   const volumes = new Map(
     Object.entries(application.volumes ?? {}).map((
       [name, { path }],
     ) => [posix.join(path, "."), name]),
   );
   let [count, directories, bytes] = [0, 0, 0];
-  const visit = async (prefix: string) => {
+  const visit = async (prefix: string, isInIgnored: boolean) => {
     for (const name of (await files.list(`${directory}/${prefix}`)).sort()) {
       await pace();
       signal?.throwIfAborted();
       const path = prefix + name;
       if (!isUploaded(path)) continue;
       const info = files.info(`${directory}/${path}`);
-      const rules = ignoredBy(path, info?.kind === "directory");
-      if (rules === "default") leftOut.push(info?.kind === "directory" ? `${path}/` : path);
+      const isDirectory = info?.kind === "directory";
+      const shown = isDirectory ? `${path}/` : path;
+      const rules = exclusions.ruleFor(path, isDirectory);
+      if (rules === "default") leftOut.push(shown);
       if (rules !== undefined) continue;
+      const isIgnored = !isInIgnored && !volumes.has(path) &&
+        exclusions.isGitIgnored(path, isDirectory);
+      if (isIgnored && exclusions.followsGit) {
+        if (!outputs.some((output) => isWithin(path, output))) gitIgnored.push(shown);
+        continue;
+      }
       if (info === undefined) {
         if (!name.includes("\ufffd")) throw new ChangedFile(path);
         throw new ClusterError("BAD_REQUEST", `The name of ${path} is not valid UTF-8`);
@@ -268,9 +305,10 @@ async function walk(
         continue;
       }
       found.push([path, info]);
+      if (isIgnored) despiteGit.push(shown);
       if (info.kind === "file") bytes += info.size;
       checkSize(info.kind === "directory" ? ++directories : ++count, bytes);
-      if (info.kind === "directory") await visit(`${path}/`);
+      if (info.kind === "directory") await visit(`${path}/`, isInIgnored || isIgnored);
       else if (info.mode > 0o777) notes.push(`${path} loses its setuid, setgid or sticky bit`);
     }
   };
@@ -278,16 +316,13 @@ async function walk(
     const advice = "move the application to a directory of its own";
     throw new ClusterError("BAD_REQUEST", `${directory} is a node's data directory: ${advice}`);
   }
-  await visit("").catch((error) => {
+  await visit("", false).catch((error) => {
     signal?.throwIfAborted();
     throw error instanceof ClusterError ? error : unreadable("the directory", error);
   });
-  return { found, notes, leftOut, bytes };
-}
-
-/** Whether a directory is a node's, which holds its keys and copies of earlier releases. */
-export function isDataDirectory(files: FileSystem, path: string): boolean {
-  return files.info(`${path}/muster.record`) !== undefined;
+  const omissions = { leftOut, gitIgnored, despiteGit };
+  for (const paths of Object.values(omissions)) paths.sort(byProminence);
+  return { found, notes, bytes, omissions };
 }
 
 function unreadable(path: string, cause: unknown): ClusterError {

@@ -7,7 +7,7 @@ import {
   parseIndex,
   parsePage,
 } from "../../../../lib/hosting/apps/files/manifest.ts";
-import { ignoreRules } from "../../../../lib/hosting/apps/files/pack.ts";
+import { ignoreRules } from "../../../../lib/hosting/exclusions/mod.ts";
 import { ClusterError } from "../../../../lib/base/core/mod.ts";
 
 const SEEDED = { seed: 39, numRuns: 300 };

@@ -61,6 +61,10 @@ export class MemoryFileSystem implements FileSystem {
     if (contents.length > 0) yield contents;
   }
 
+  readWhole(path: string): Uint8Array {
+    return this.#get(path).contents;
+  }
+
   readAt(path: string, position: number, into: Uint8Array): Promise<number> {
     const part = this.inodes.get(path)?.contents.subarray(position, position + into.length) ?? [];
     into.set(part);

@@ -36,6 +36,11 @@ interface Case {
 const CASES: readonly Case[] = [
   { path: ".env", expected: REFUSED },
   { path: "api/café.env", stored: "srv/caf\xc3\xa9.env", expected: REFUSED },
+  {
+    path: "invite",
+    local: `muster-1-${"a".repeat(64)}-v${"b".repeat(10)}-${"c".repeat(40)}\n`,
+    expected: REFUSED,
+  },
   { path: "data/muster.record", expected: REFUSED },
   { path: "private/.env", ignored: "private", expected: REFUSED },
   { path: ".env", dockerfile: "COPY . .\n# COPY .env .\nCOPY a .env", expected: REFUSED },

@@ -19,7 +19,7 @@ Deno.test("the commands show what changes, and end by saying which release is li
     const run = await world.deploy({ version: "v1" }, {}, "--message", "First\n\nThe body");
     assertMatch(
       run.out,
-      /^shop: 3 files, \d+B\nIf any .*\nWarning: .* on node2, node3\nUploaded \d+B to node2\n/,
+      /^shop: 3 files, \d+B\nIf any .*\nUploaded \d+B to node2\n/,
     );
     assertMatch(run.out, /node2: switching\n(.*\n)* {2}node3: switched\n/);
     assertEquals(ending(run), [0, "shop: release 1 is live"]);
@@ -63,6 +63,30 @@ Deno.test("the commands show what changes, and end by saying which release is li
     const { leftOut } = JSON.parse(await world.succeed("deploy", "/shop", "--dry-run", "--json"));
     assertEquals([leftOut.count, leftOut.paths.at(-1)], [10, "i/.env"]);
   });
+
+  await t.step(
+    "a deploy warns when a git-ignored path leaves the release or enters it",
+    async () => {
+      const plan = () => world.succeed("deploy", "/shop", "--dry-run");
+      const setRules = (text: string) => {
+        desk.put("/shop/.musterignore", text);
+        world.machines.files.set("/shop/.musterignore", text);
+      };
+      desk.put("/shop/dump.sql", "");
+      desk.put("/shop/.gitignore", "plan\n*.sql");
+      const out = await plan();
+      assertMatch(out, /^Note: \.gitignore leaves out dump\.sql, plan;/m);
+      assertMatch(
+        out,
+        /^Warning: Unlike in the live .* leaves out plan; .* !\/plan to \.musterig/m,
+      );
+      setRules("!/plan");
+      assert(!/Warning: Unlike|\+ dump/.test(await plan()));
+      setRules("*.log");
+      assertMatch(await plan(), /^Warning: \.musterignore replaces .* adds dump\.sql;/m);
+      for (const name of [".gitignore", ".musterignore"]) await desk.remove(`/shop/${name}`);
+    },
+  );
 
   await t.step("only an admin may upload, and a link that leaves is refused", async () => {
     const token = await world.succeed("token", "create", "--role", "operator");

@@ -48,7 +48,7 @@ function installLines({ has }: Project): string[] {
     lead,
     `    "install": ${JSON.stringify(commands.join(" && "))}`,
     ...hasVenv
-      ? ["    and run Python and its tools from .venv/bin/; list .venv in .musterignore"]
+      ? ["    and run Python and its tools from .venv/bin/; list .venv in .gitignore"]
       : [],
   ];
 }
