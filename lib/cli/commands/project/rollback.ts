@@ -4,6 +4,7 @@
  */
 import { ClusterError, isoTime } from "../../../base/core/mod.ts";
 import type { AppView, ProjectApp, ProjectChange } from "../../../hosting/apps/protocol/mod.ts";
+import { SECRET_REQUEST_MS, SECRETS_SERVICE } from "../../../hosting/secrets/mod.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { CommandContext } from "../../context.ts";
 import {
@@ -22,6 +23,9 @@ interface Return {
   readonly app: string;
   readonly release: number;
 }
+
+/** The passwords that a database's image reads only on an empty volume. */
+const IMAGE_PASSWORD = /^(POSTGRES|MYSQL|MARIADB|MONGO_INITDB)_(ROOT_)?PASSWORD$/;
 
 /** Returns the exit code. */
 export function rollBackProject(
@@ -74,16 +78,16 @@ function isJob({ once, placement }: AppView): boolean {
 
 /** Has the master check each return, and prints it. They are in the order of a deploy. */
 async function planReturns(
-  { session, apps }: ProjectRun,
+  run: ProjectRun,
   changed: readonly ChangedApp[],
 ): Promise<Return[]> {
+  const { session, apps } = run;
   // A service that has moved to a replicated database is undeployed too, and must stay so.
   const pruned = changed.find(({ isDeployed, redirect, change }) =>
     !isDeployed && !redirect && change.from !== null
   );
   if (pruned !== undefined) throw refusal(`${pruned.name} has been undeployed`);
   const returns: Return[] = [];
-  let returnsSecrets = false;
   for (const deployed of apps.toReversed()) {
     const { name: app, live } = deployed;
     const { from: release, to } = changed.find(({ name }) => name === app)?.change ?? {};
@@ -98,22 +102,51 @@ async function planReturns(
       continue;
     }
     const { secrets } = await session.ask({ op: "plan-undo", app, release });
+    if (secrets.length > 0) await checkPasswords(run, deployed, release);
+    const password = secrets.find((name) => IMAGE_PASSWORD.test(name));
+    if (password !== undefined && deployed.volumes !== undefined) {
+      session.warn([`If the database in ${app} has got the new ${password}, change it back there`]);
+    }
     const values = secrets.length > 0 ? `, with the earlier ${secrets.join(", ")}` : "";
     session.say(`${app} returns from release ${live} to ${release}${values}`);
     returns.push({ app, release });
-    returnsSecrets ||= secrets.length > 0;
-  }
-  // A new password gives a server no new release, so no record shows whether it has got one.
-  for (const { name } of returnsSecrets ? apps.filter(isServer) : []) {
-    session.warn([
-      `${name} keeps its current password. If that deploy has changed it, the earlier secrets ` +
-      "cannot log in: deploy with the earlier password",
-    ]);
   }
   return returns;
 }
 
+/**
+ * Refuses to return to secrets from before a server's current password, which a rollback does not
+ * change. A new password gives the server no release, so only the age of a secret shows it.
+ */
+async function checkPasswords(
+  { session, view }: ProjectRun,
+  { name: app, releases }: AppView,
+  release: number,
+): Promise<void> {
+  const { deployedAt = 0 } = releases.find(({ number }) => number === release) ?? {};
+  for (const { name, redirect } of view.apps) {
+    if (redirect === undefined) continue;
+    const { secrets } = await SECRETS_SERVICE.call(
+      { op: "list", app: name },
+      (service, body) => session.client.askMaster(service, body, { timeoutMs: SECRET_REQUEST_MS }),
+    );
+    const setAt = secrets.find(({ name }) => name === "REPLICATED_PASSWORD")?.setAt;
+    if (setAt === undefined) {
+      session.warn([
+        `${redirect.server} keeps its current password. If that deploy has changed it, ${app} ` +
+        "cannot log in: deploy with the earlier password",
+      ]);
+    } else if (setAt > Math.max(deployedAt, redirect.since)) {
+      throw refusal(
+        `${redirect.server} has got a new password since release ${release} of ${app}, whose ` +
+          "secrets may no longer log in",
+      );
+    }
+  }
+}
+
 function refusal(reason: string): ClusterError {
-  const advice = "Deploy the earlier Compose file, or use muster rollback APP";
+  const advice =
+    "Deploy the earlier Compose file, or use muster rollback APP, which keeps the current secrets";
   return new ClusterError("BAD_REQUEST", `Cannot undo the last deploy: ${reason}. ${advice}`);
 }

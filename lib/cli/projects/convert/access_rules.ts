@@ -1,6 +1,6 @@
 /** Refuses to let visitors reach a service that the Compose file keeps them from. */
 import { isLoopback } from "../../../base/core/mod.ts";
-import { optionLine, type Site } from "../model/mod.ts";
+import { isRestrictedAddress, optionLine, type Site } from "../model/mod.ts";
 import type { Draft } from "./drafts.ts";
 import { type AccessRule, hasProxyRoute, proxyRulesOf } from "./proxy_rules.ts";
 import type { Service, Stack } from "./stack.ts";
@@ -11,10 +11,6 @@ const GUARDS: Readonly<Record<AccessRule["checks"], readonly string[]>> = {
   address: ["allowFrom"],
   unknown: ["basicAuth", "forwardAuth", "allowFrom"],
 };
-
-/** The addresses of a LAN or a VPN. */
-const PRIVATE_ADDRESS =
-  /^(10\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.|f[cd]\w\w:)/i;
 
 /** Checks a service's site, and each port that `x-muster` publishes. */
 export function checkAccessRules({ service, listen }: Draft, stack: Stack): void {
@@ -46,11 +42,6 @@ export function checkAccessRules({ service, listen }: Draft, stack: Stack): void
   }
 }
 
-/** Whether the file publishes a port only to the host itself or a private network. */
-export function isRestricted({ hostIp }: Service["ports"][number]): boolean {
-  return hostIp !== "" && (isLoopback(hostIp) || PRIVATE_ADDRESS.test(hostIp));
-}
-
 function mappingsOf({ ports }: Service, port: number | undefined): Service["ports"] {
   return ports.filter(({ numbers }) => port !== undefined && numbers.includes(port));
 }
@@ -58,7 +49,9 @@ function mappingsOf({ ports }: Service, port: number | undefined): Service["port
 /** A port on 127.0.0.1 is private, or behind a proxy of the host whose rules are unknown. */
 function bindRules(service: Service, port: number | undefined, bind = ""): AccessRule[] {
   const mappings = mappingsOf(service, port);
-  if (!mappings.every(isRestricted) || PRIVATE_ADDRESS.test(bind)) return [];
+  if (!mappings.every(({ hostIp }) => isRestrictedAddress(hostIp)) || isRestrictedAddress(bind)) {
+    return [];
+  }
   return mappings.map(({ hostIp }) => ({
     checks: "unknown",
     source: `the limit to ${hostIp} in ports`,

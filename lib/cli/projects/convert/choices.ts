@@ -54,7 +54,7 @@ function noteChangedUsers(
     if (earlierChoicesOf(service.name, stack)?.hasImageUsers !== !hasImageUsers) continue;
     const [before, now] = hasImageUsers ? ["one", "image"] : ["image", "one"];
     const text = `it joins ${name}, so it changes from users: ${before} to users: ${now}`;
-    service.report("note", "user", text);
+    service.report("fact", "user", text);
   }
 }
 

@@ -83,7 +83,7 @@ function checkGrouped(draft: Draft, { name, main, drafts }: Group): void {
   const { service, service: { options, report } } = draft;
   if (draft !== main) {
     const text = `it shares a volume with ${main.service.name}, so it runs in ${name}`;
-    report("note", "volumes", text);
+    report("fact", "volumes", text);
   }
   if ((options.application ?? name) !== name) {
     report("refused", "x-muster.application", `its volume is in ${name}, so it must be too`);

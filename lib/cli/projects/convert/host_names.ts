@@ -89,7 +89,7 @@ export function checkResolution(
   texts: readonly SettingText[],
 ): void {
   if (extraHosts.length > 0) {
-    report("note", "extra_hosts", "only the member's own /etc/hosts is used");
+    report("fact", "extra_hosts", "only the member's own /etc/hosts is used");
   }
   for (const text of texts) {
     const kind = text.isUsed ? "refused" : "note";
@@ -129,7 +129,7 @@ export function checkFixedAddresses(
 /** Reports the services in `depends_on` and in the option `names` that are not deployed. */
 export function checkNamedServices(service: Service, { services, absent }: Stack): void {
   for (const other of absent.filter((other) => dependsOn(service, other))) {
-    const kind = service.options.uses ? "ignored" : "note";
+    const kind = service.options.uses ? "ignored" : "fact";
     const text = `${other.name} is not deployed, so its name does not resolve`;
     service.report(kind, "depends_on", text);
   }

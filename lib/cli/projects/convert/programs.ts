@@ -82,12 +82,12 @@ function jobFields(draft: Draft): JsonObject {
   if (healthcheck.test.length > 0) report("ignored", "healthcheck", "it runs to completion");
   for (const setting of ["ports", "expose"] as const) {
     if (draft.service[setting].length === 0) continue;
-    report("note", setting, "it runs to completion, so nothing can connect to it");
+    report("fact", setting, "it runs to completion, so nothing can connect to it");
   }
   if (restart.startsWith("on-failure")) {
-    report("note", "restart", "a run that fails is not repeated");
+    report("fact", "restart", "a run that fails is not repeated");
   }
-  if (replicas > 1) report("note", "deploy.replicas", "only one instance runs to completion");
+  if (replicas > 1) report("fact", "deploy.replicas", "only one instance runs to completion");
   return { ...draft.runs === "once" && { once: true }, maxMemory: memoryLimitOf(draft) };
 }
 
@@ -95,7 +95,7 @@ function jobFields(draft: Draft): JsonObject {
 function hostnameOf({ hostname, report }: Service, group: ChosenGroup): string | undefined {
   if (hostname === "") return undefined;
   if (group.hasImageUsers && /^\w[\w.-]{0,63}$/.test(hostname)) return hostname;
-  report("note", "hostname", "the name resolves, but the process's host name is its application's");
+  report("fact", "hostname", "the name resolves, but the process's host name is its application's");
   return undefined;
 }
 
@@ -108,7 +108,7 @@ function oneUserFields(draft: Draft): JsonObject {
   if (hasInit) report("ignored", "init", "Muster's own init starts it");
   if (groupAdd.length > 0) report("ignored", "group_add", "its one user owns every file");
   if ([...configs, ...secrets].some(({ access }) => isSet(access))) {
-    report("note", "mode", "its one user can only read each secret and inline config");
+    report("fact", "mode", "its one user can only read each secret and inline config");
   }
   return { user: oneUserOf(draft) };
 }
@@ -138,6 +138,6 @@ function stopSignalOf({ stopSignal, report }: Service): string | undefined {
   const signal = stopSignal.toUpperCase().replace(/^(SIG)?/, "SIG");
   if (STOP_SIGNALS.some((known) => known === signal)) return signal;
   const known = STOP_SIGNALS.join(", ");
-  report("note", "stop_signal", `the image's is used, since it is not one of ${known}`);
+  report("fact", "stop_signal", `the image's is used, since it is not one of ${known}`);
   return undefined;
 }

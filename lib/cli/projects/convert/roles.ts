@@ -1,8 +1,9 @@
 /** Decides whether a service keeps running, which ports it has, and which one shows it is ready. */
-import { optionLine } from "../model/mod.ts";
+import { isRestrictedAddress, optionLine } from "../model/mod.ts";
 import { dataStoreOf, isDataPort } from "./data_stores.ts";
 import type { Reference } from "./host_names.ts";
 import { mentionsIn, type SettingText } from "./mentions.ts";
+import { hasProxyRoute } from "./proxy_rules.ts";
 import { dependsOn, ownWordsOf, type Service, type Stack } from "./stack.ts";
 import { portsAmong } from "./values.ts";
 
@@ -75,7 +76,7 @@ export function roleOf(
   const { mapped, exposed, image } = hints;
   const isStore = store !== undefined || [...mapped, ...exposed, ...image].some(isDataPort);
   const isDataStore = isStore && !options.site;
-  notePrivatePorts(service, isDataStore);
+  notePrivatePorts(service, listen, isDataStore);
   return { runs, ports, listen, isDataStore };
 }
 
@@ -107,7 +108,7 @@ function tcpPorts(service: Service, setting: "ports" | "expose"): number[] {
   const ports = portsAmong(entries.filter(({ isTcp }) => isTcp).flatMap(({ numbers }) => numbers));
   const others = entries.filter(({ isTcp }) => !isTcp).map(({ label }) => label);
   if (others.join() === "443/udp" && ports.includes(443)) {
-    report("note", setting, "443/udp is not forwarded, so there is no HTTP/3");
+    report("fact", setting, "443/udp is not forwarded, so there is no HTTP/3");
   } else if (others.length > 0) {
     const more = others.length > 1 ? ` and ${others.length - 1} more` : "";
     report("refused", setting, `only TCP reaches a sandbox, but it has ${others[0]}${more}`);
@@ -151,10 +152,8 @@ function scheduleOf(
     report("note", "restart", `it runs once in each deploy: ${advice}`);
     return "once";
   }
-  const wouldStayDownInDocker = restart === ""
-    ? !isNeeded && mayExit(service, hints)
-    : /^(no|false|on-failure)/.test(restart);
-  if (wouldStayDownInDocker) {
+  const wouldStayDownInDocker = /^(no|false|on-failure|$)/.test(restart);
+  if (wouldStayDownInDocker && !isNeeded && mayExit(service, hints)) {
     const advice = "if it should run once in each deploy, give it once: true in x-muster";
     report("note", "restart", `it restarts whenever it exits, even with success: ${advice}`);
   }
@@ -182,7 +181,7 @@ function seemsSeed(service: Service, { services, running = [] }: Stack): boolean
 function mayExit(service: Service, hints: PortHints): boolean {
   if (JOB_NAME.test(service.name) || SEED_NAME.test(service.name)) return true;
   const isCommandKnown = service.config !== undefined || ownWordsOf(service).length > 0;
-  return isCommandKnown && !isServer(service, hints);
+  return isCommandKnown && !isServer(service, hints) && !WORKER_NAME.test(service.name);
 }
 
 function isServer(service: Service, { mapped, exposed, image }: PortHints): boolean {
@@ -250,13 +249,27 @@ function noteMissingPort(service: Service, hasClients: boolean, { services }: St
   service.report("note", "expose", text);
 }
 
-function notePrivatePorts(service: Service, isDataStore: boolean): void {
-  const served = Number(isProxied(service)) + publishedPorts(service).length;
-  if (service.ports.length <= served) return;
-  const text = isDataStore
-    ? "they are private here: muster tunnel reaches them"
-    : 'they are private here, except as "domain", "http" or "publish" in x-muster says';
-  service.report("note", "ports", text);
+/** Notes a service that visitors reach under Docker, and not here. */
+function notePrivatePorts(
+  service: Service,
+  listen: number | undefined,
+  isDataStore: boolean,
+): void {
+  const { name, ports, report } = service;
+  const served = [...isProxied(service) ? [listen] : [], ...publishedPorts(service)];
+  const closed = ports.filter(({ numbers }) => !numbers.some((port) => served.includes(port)));
+  const open = closed.filter((port) =>
+    port.isTcp && !isRestrictedAddress(port.hostIp) && !isDataStore
+  );
+  if (served.length === 0 && (open.length > 0 || hasProxyRoute(service))) {
+    const line = optionLine(name, "domain: NAME");
+    report("note", "ports", `it is private: to serve it, add ${line}, or "publish" for plain TCP`);
+  } else if (open.length > 0 && !served.includes(undefined)) {
+    const labels = open.map(({ label }) => label).join(", ");
+    report("note", "ports", `${labels} is private, unless "publish" in x-muster lists it`);
+  } else if (closed.length > 0 && served.length === 0) {
+    report("fact", "ports", "they are private, and muster tunnel reaches them");
+  }
 }
 
 function isProxied({ options }: Service): boolean {

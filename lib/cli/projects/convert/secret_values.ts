@@ -96,7 +96,7 @@ export class SecretValues {
         return `eval "$${name}"`;
       }
       const text = "an argument is stored as a secret, but the host's process list can show it";
-      this.#service.report("note", setting, text);
+      this.#service.report("fact", setting, text);
       return prefix + this.#substitute(name, word.slice(prefix.length));
     });
   }
@@ -130,7 +130,7 @@ export class SecretValues {
       [...script.matchAll(/\$\{?(\w+)/g)].some(([, name = ""]) => CREDENTIAL_NAME.test(name));
     if (!hasCredential) return;
     const text = "if the script passes its password as an argument, the process list can show it";
-    this.#service.report("note", setting, text);
+    this.#service.report("fact", setting, text);
   }
 
   #nameFor(label: string, place: unknown): string {

@@ -162,10 +162,10 @@ function checkSharing(
 function noteExtraAccess(draft: Draft, volumes: readonly VolumeUse[]): void {
   const { report } = draft.service;
   for (const { source } of draft.volumes.filter(({ isReadOnly }) => isReadOnly)) {
-    report("note", "volumes", `${source} is writable here, despite :ro`);
+    report("fact", "volumes", `${source} is writable here, despite :ro`);
   }
   for (const { path, service } of volumes.filter(({ identity }) => !mounts(draft, identity))) {
-    report("note", "volumes", `it also shares ${path} with ${service.name}, unlike in Docker`);
+    report("fact", "volumes", `it also shares ${path} with ${service.name}, unlike in Docker`);
   }
 }
 
@@ -185,7 +185,7 @@ function reportNested(inner: VolumeUse, outer: VolumeUse, drafts: readonly Draft
   else if (outer.seeded && inner.kind !== "directory") {
     report("refused", "volumes", `${text}, so it would lack the image's files: remove it`);
   } else if (!isUnnamed(inner)) {
-    report("note", "volumes", `${text}, so its files do not follow a change of its target`);
+    report("fact", "volumes", `${text}, so its files do not follow a change of its target`);
   }
 }
 

@@ -91,7 +91,7 @@ function ephemeralPaths(service: Service, written: readonly Entry[]): string[] {
   const targets = written.filter(({ type }) => type === "tmpfs").map(({ target }) => target);
   const tmpfs = [...service.tmpfs, ...targets];
   if (tmpfs.length > 0) {
-    service.report("note", "tmpfs", "it is on disk, without a size limit, until the next restart");
+    service.report("fact", "tmpfs", "it is on disk, without a size limit, until the next restart");
   }
   return [...service.options.ephemeral ?? [], ...tmpfs].map((path) => posix.resolve("/", path));
 }
@@ -186,7 +186,7 @@ function convertNamed(entry: Entry, stack: Stack): VolumeUse[] {
   if (ownName !== undefined) {
     const text = `the name ${ownName} is not used: the volume is ` +
       `${volume.name}, and shares no data with another volume or project that has that name`;
-    entry.service.report("note", "volumes.name", text);
+    entry.service.report("fact", "volumes.name", text);
   }
   if (!hasDriver && !isExternal) return [volume];
   if (optionsOf(entry) || isInCluster(volume, stack)) return [volume];
@@ -225,7 +225,7 @@ function convertDirectory(entry: Entry, hasWriter: boolean, stack: Stack): (Volu
   const volume = volumeOf(entry, "directory");
   if (isInCluster(volume, stack)) {
     const text = `${label} is a volume in the cluster, so its files here are not uploaded`;
-    if (hasFiles) report("note", "volumes", text);
+    if (hasFiles) report("fact", "volumes", text);
     return [volume];
   }
   // Docker would create a missing `../data` too. A missing absolute path is refused below, since
@@ -239,7 +239,7 @@ function convertDirectory(entry: Entry, hasWriter: boolean, stack: Stack): (Volu
   }
   if (hasFiles) return readOnlyMounts(entry, stack);
   if (hasWriter) return [volume];
-  report("note", "volumes", `${label} is read-only and has no files, so it is not mounted`);
+  report("fact", "volumes", `${label} is read-only and has no files, so it is not mounted`);
   return [];
 }
 
@@ -280,7 +280,7 @@ function readOnlyMounts(entry: Entry, stack: Stack): Mount[] {
       optionLine(service.name, `volumes: [${label}]`)
     }`
     : "mounted files are read-only here, even without :ro";
-  service.report("note", "volumes", text);
+  service.report(local.kind === "directory" ? "note" : "fact", "volumes", text);
   return mounts;
 }
 

@@ -49,7 +49,7 @@ function placementOf(service: Service, group: Group): JsonObject {
   const isGlobal = service.deployMode === "global";
   if (isPinned(group)) {
     const text = "it has a volume, so only one instance runs";
-    if (replicas > 1 || isGlobal) report("note", "deploy.replicas", text);
+    if (replicas > 1 || isGlobal) report("fact", "deploy.replicas", text);
     return {};
   }
   const words = ownWordsOf(service);
@@ -113,7 +113,7 @@ export function memoryLimitOf({ service, runs, isDataStore }: Draft): number | u
   if (!(memoryBytes > 0) || options.programFields.maxMemory) return undefined;
   if (runs === "always" && !isDataStore) return memoryBytes;
   // A database sizes its caches by its cgroup, and would outgrow a limit that it cannot see.
-  report("note", "mem_limit", "this limit is not enforced");
+  report("fact", "mem_limit", "this limit is not enforced");
   return undefined;
 }
 

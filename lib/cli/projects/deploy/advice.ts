@@ -25,16 +25,15 @@ export function remarkInComposeTerms(remark: Remark, service: string): string {
       return `${remark.program} counts as ready once it ${remark.readyOnceIt}, since the image's ` +
         "HEALTHCHECK is ignored: add a healthcheck to the service";
     case "VOLUME_FROM_IMAGE": {
-      const { volume, member, silent } = remark;
-      const line = `The volume ${volume} is new: it starts without data on ${member}`;
-      if (silent.length === 0) return line;
-      return `${line}; ${silent.join(", ")} could not be asked for a copy`;
+      // The plan lists the new volumes, with their members.
+      const { volume, silent } = remark;
+      if (silent.length === 0) return "";
+      return `The volume ${volume} starts without data, but ${silent.join(", ")} could not be ` +
+        "asked for a copy";
     }
     case "VOLUMES_PLACED":
-      // The note about a new volume names its member, and this would repeat for every service.
-      return "";
     case "FIRST_START":
-      return `A first start has ${remark.minutes} minutes to set up its volume: see muster logs`;
+      return "";
     default:
       return remark.text;
   }

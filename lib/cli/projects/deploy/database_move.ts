@@ -52,6 +52,8 @@ export async function moveDatabase(
   const clients = await inStopOrder(session, plan.clients);
   const [old = ""] = wanted.program.split("/");
   try {
+    // Said now, since a command that is killed says nothing.
+    session.say(`If this is interrupted, ${old} keeps serving, and no data is lost`);
     // This comes first, so that the site stays up while somebody's session ends.
     session.say(`Closing ${old} to muster exec and muster tunnel`);
     await pauseApps(session, [old], { keepsPrograms: true });
@@ -61,6 +63,10 @@ export async function moveDatabase(
     await copy(session.lock!.token).catch((error) => {
       throw withoutDoubt(error, old);
     });
+    session.say(
+      `Switching to ${wanted.server}. If this is interrupted, it serves unless the plan of the ` +
+        'next deploy still says "moves"',
+    );
     await session.ask({ op: "redirect", ...wanted, lock, stamp }, REDIRECT_OUTAGE_MS);
     session.say(`${wanted.server} now serves the clients; the old volume stays`);
     for (const app of clients.toReversed()) {

@@ -20,6 +20,7 @@ import {
   moveLine,
   type MoveReport,
   movesOf,
+  serverFacts,
   serverNotes,
   serverWarnings,
 } from "./server_report.ts";
@@ -36,13 +37,17 @@ export interface PlanReport {
   readonly moves: readonly MoveReport[];
   readonly services: readonly ServiceReport[];
   readonly findings: readonly Finding[];
+  /** What the deploy does. */
+  readonly facts: readonly string[];
+  /** What the user has to decide. */
   readonly notes: readonly string[];
   readonly warnings: readonly string[];
   /** How to survive the loss of a host. */
   readonly advice: readonly string[];
 }
 
-const PRIVATE_PORTS = "Any process on the cluster's hosts can reach the private ports";
+const PRIVATE_PORTS =
+  "Processes on the hosts that run outside an image can reach the private ports";
 
 /** The report of a dry run without a cluster. */
 export function conversionReport(project: ComposeProject, conversion: Conversion): PlanReport {
@@ -54,7 +59,8 @@ export function conversionReport(project: ComposeProject, conversion: Conversion
     moves: [],
     services,
     findings,
-    notes: [...project.notes ?? [], ...volumes, ...projectNotes(conversion)],
+    facts: [...volumes, ...projectFacts(conversion)],
+    notes: project.notes ?? [],
     warnings: [],
     advice: [],
   };
@@ -89,14 +95,21 @@ export function planReport(
     findings: conversion.findings.filter(({ service }) =>
       named.length > 0 && !quiet.includes(service)
     ),
+    facts: [
+      ...servers.flatMap((server) => serverFacts(server, flags.isDryRun)),
+      ...newVolumeFacts(shown),
+      ...remarks(shown, pauseFacts),
+      ...remarks(apps, keptImageFacts),
+      ...hasNew || flags.isDryRun ? projectFacts(conversion) : [],
+      ...flags.prunes ? plan.orphans.map((app) => orphanLine(app, "will be undeployed")) : [],
+    ],
     notes: [
       ...project.notes ?? [],
       ...servers.flatMap((server) => serverNotes(server, flags.isDryRun)),
       ...remarks(shown, notesOn),
-      ...remarks(shown, pauseNotes),
-      ...remarks(apps, keptImageNotes),
-      ...hasNew || flags.isDryRun ? projectNotes(conversion) : [],
-      ...plan.orphans.map((orphan) => orphanNote(orphan, flags.prunes)),
+      ...flags.prunes
+        ? []
+        : plan.orphans.map((app) => orphanLine(app, "stays deployed until --prune")),
     ],
     warnings: [
       ...plan.similarProjects.map((other) =>
@@ -124,7 +137,7 @@ function rowOf(service: ConvertedService, plan: ProjectPlan): ServiceReport {
 
 /** Any pause of the site, a table of the services, and then the remarks. */
 export function planLines(report: PlanReport): string[] {
-  const { moves, services, findings, notes, warnings, advice } = report;
+  const { moves, services, findings, facts, notes, warnings, advice } = report;
   const header = ["SERVICE", "IMAGE", "ADDRESS"];
   if (services[0]?.changes) header.push("CHANGE", "IF A HOST FAILS");
   const rows = services.map(({ name, image, server, addresses, changes, ifHostFails = "" }) =>
@@ -138,8 +151,9 @@ export function planLines(report: PlanReport): string[] {
   const paragraphs = [
     moves.map(moveLine),
     formatTable([header, ...rows]).split("\n"),
+    [...facts, ...reportLines(findings.filter(({ kind }) => kind !== "note"))],
     [
-      ...reportLines(findings),
+      ...reportLines(findings.filter(({ kind }) => kind === "note")),
       ...notes.map((note) => `Note: ${note}`),
       ...warnings.map((warning) => `Warning: ${warning}`),
     ],
@@ -213,7 +227,20 @@ function imageVolumeAdvice(app: PlannedApp, { conversion }: ProjectPlan): string
   return [`Only its image's VOLUME ties it to one host. If it can lose that data, add ${line}`];
 }
 
-/** The master's notes name each new volume, with its member. */
+function newVolumeFacts(apps: readonly PlannedApp[]): string[] {
+  const volumes = apps.flatMap((app) =>
+    notesOn(app).flatMap((note) =>
+      typeof note === "object" && note.code === "VOLUME_FROM_IMAGE"
+        ? { member: note.member, name: `${app.name}/${note.volume}` }
+        : []
+    )
+  );
+  return Array.from(
+    Map.groupBy(volumes, ({ member }) => member),
+    ([member, own]) => `New volumes on ${member}: ${own.map(({ name }) => name).join(", ")}`,
+  );
+}
+
 function notesOn(app: PlannedApp): Remark[] {
   return [...app.release.plan.remarks.notes, ...app.release.packed.notes];
 }
@@ -222,13 +249,13 @@ function stopsFirst(app: PlannedApp): boolean {
   return programsOf(applicationOf(app)).some(({ plan }) => plan.replace !== undefined);
 }
 
-function pauseNotes(app: PlannedApp): string[] {
+function pauseFacts(app: PlannedApp): string[] {
   return stopsFirst(app)
     ? ["A deploy pauses it, since the old release stops before the new one starts"]
     : [];
 }
 
-function keptImageNotes(app: PlannedApp): string[] {
+function keptImageFacts(app: PlannedApp): string[] {
   const isHeldBack = [...app.images].some(([service, { isKept, image }]) => {
     const written = String(imageFor(applicationOf(app), service)?.source);
     return (isKept || image.source.includes("@")) && !written.includes("@");
@@ -236,15 +263,15 @@ function keptImageNotes(app: PlannedApp): string[] {
   return isHeldBack ? ["The tag keeps its image; --pull looks for a newer one"] : [];
 }
 
-function projectNotes({ services, leftOut }: Conversion): string[] {
-  const addresses = services.flatMap(({ addresses }) => addresses);
-  const notes = leftOut.length === 0 ? [] : [`x-muster leaves out ${leftOut.join(", ")}`];
-  if (addresses.some(({ isPublic }) => !isPublic)) notes.push(PRIVATE_PORTS);
-  return notes;
+function projectFacts({ services, leftOut }: Conversion): string[] {
+  const hasPrivate = services.some(({ addresses }) => addresses.some(({ isPublic }) => !isPublic));
+  return [
+    ...leftOut.length > 0 ? [`x-muster leaves out ${leftOut.join(", ")}`] : [],
+    ...hasPrivate ? [PRIVATE_PORTS] : [],
+  ];
 }
 
-function orphanNote({ name, volumes }: ProjectApp, prunes: boolean): string {
-  const fate = prunes ? "will be undeployed" : "stays deployed until --prune";
+function orphanLine({ name, volumes }: ProjectApp, fate: string): string {
   return `${name} has left the file, and ${fate}${volumes.length > 0 ? "; its volumes stay" : ""}`;
 }
 

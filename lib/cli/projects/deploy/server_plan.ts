@@ -61,17 +61,20 @@ export function redirectionOf({ name, server: { program, service } }: Replicated
   return { project: service.project, program: `${name}/${program}`, server: service.server };
 }
 
-/** An application whose one secret says what its server has. It omits what counts only once. */
+/**
+ * An application whose secrets say what its server has. They omit what counts only once. The
+ * password has a secret of its own too, whose age tells a rollback when that last changed.
+ */
 export function withRecord(app: ReplicatedApp): ReplicatedApp {
   const { user, database, password, major, extensions, settings } = app.server.service;
   const lists = [extensions.toSorted(), Object.entries(settings).sort()];
   const record = JSON.stringify([user, database, password, major, ...lists]);
-  return { ...app, secrets: { REPLICATED_SERVER: record } };
+  return { ...app, secrets: { REPLICATED_SERVER: record, REPLICATED_PASSWORD: password } };
 }
 
 /** An application whose record matches no file, for as long as its server is being changed. */
 export function withVoidRecord(app: ReplicatedApp): ReplicatedApp {
-  return { ...app, secrets: { REPLICATED_SERVER: "changing" } };
+  return { ...app, secrets: { ...withRecord(app).secrets, REPLICATED_SERVER: "changing" } };
 }
 
 /** Finds out how each replicated service would change, by its application. It needs no image. */
@@ -102,7 +105,7 @@ async function compareServer(
   }
   if (!apps.some(({ name, live }) => name === app.server.service.server && live)) return "redeploy";
   const reply = await sendSecrets(deployment, withRecord(app), { op: "compare" });
-  return reply?.added?.length === 0 ? undefined : "settings";
+  return reply?.added?.includes("REPLICATED_SERVER") === false ? undefined : "settings";
 }
 
 /** Checks a server that changes against the hosts, and against the data that moves. */

@@ -39,29 +39,40 @@ export function moveLine({ service, server, bytes, restarts, pauseMs }: MoveRepo
     `while its ${formatBytes(bytes)} of data move to ${server}${again}`;
 }
 
-/** What differs from a container, for a server that is being set up or in a dry run. */
+/** What happens to a server that is being set up, or to any in a dry run. */
+export function serverFacts(app: PlannedServer, isDryRun: boolean): string[] {
+  const { name, change, major, service: { server, scripts } } = app;
+  if (!isSetUp(app) && !isDryRun) return [];
+  const version = isSetUp(app) && major !== undefined
+    ? `, with the hosts' PostgreSQL ${major}`
+    : "";
+  const facts = [`It is the muster postgres server ${server}${version}`];
+  if (scripts.length > 0) {
+    facts.push(`These run once: ${scripts.map(({ name }) => name).join(", ")}`);
+  }
+  if (change === "moves") facts.push(`The volumes of ${name} stay, but are no longer used`);
+  if (!app.canFailOver) facts.push(`It can fail over once ${REPLICATED_HOSTS} hosts have a copy`);
+  return facts.map((fact) => `${labelOf(app)}: ${fact}`);
+}
+
+/** What the clients of such a server may need, and could do in a container. */
 export function serverNotes(app: PlannedServer, isDryRun: boolean): string[] {
-  const { name, change, major, service: { server, scripts, settings } } = app;
-  const isSetUp = change === "new" || change === "moves";
-  if (!isSetUp && !isDryRun) return [];
+  if (!isSetUp(app) && !isDryRun) return [];
   const line = optionLine(labelOf(app), "extensions: [NAME]");
-  const version = isSetUp && major !== undefined ? `, with the hosts' PostgreSQL ${major}` : "";
   const notes = [
-    `It is the muster postgres server ${server}${version}`,
     "Its user owns its databases, but is no superuser, since the server shares the host's " +
     `network. For an extension that needs one, add ${line}`,
   ];
-  if (scripts.length > 0) {
-    notes.push(`These run once: ${scripts.map(({ name }) => name).join(", ")}`);
-  }
-  if (settings["wal_level"] === "logical") {
+  if (app.service.settings["wal_level"] === "logical") {
     notes.push(
       "Its user cannot open a replication connection, as a tool that streams changes does",
     );
   }
-  if (change === "moves") notes.push(`The volumes of ${name} stay, but are no longer used`);
-  if (!app.canFailOver) notes.push(`It can fail over once ${REPLICATED_HOSTS} hosts have a copy`);
   return notes.map((note) => `${labelOf(app)}: ${note}`);
+}
+
+function isSetUp({ change }: PlannedServer): boolean {
+  return change === "new" || change === "moves";
 }
 
 /** What a move would change in the data, and what the deploy cannot change on a live server. */

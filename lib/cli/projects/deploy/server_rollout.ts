@@ -13,10 +13,9 @@ export async function rollOutServer(
 ): Promise<void> {
   const { args, context } = deployment;
   const { service, change } = app;
-  // After a failure, the server may match neither this file nor the earlier one.
-  if (change === "settings" || change === "redeploy") {
-    await sendSecrets(deployment, withVoidRecord(app), { op: "stage" });
-  }
+  // After a failure, the server may match neither this file nor the earlier one. And a first
+  // password is recorded before the redirect, so that a rollback does not take it for a change.
+  await sendSecrets(deployment, withVoidRecord(app), { op: "stage" });
   await ensureServer(session, args, context, service);
   if (change === "moves") {
     await applyService(session, service, "receive");

@@ -99,7 +99,7 @@ function parseService(name: string, parsed: ParsedProject, report: Report): Comp
     report("refused", "x-muster", `move it to the top level, as ${optionLine(name, "…")}`);
   }
   const hasNoReplicas = (options.programFields.replicas ?? settings.replicas) === 0;
-  if (hasNoReplicas) report("note", "deploy.replicas", "it has none, so it is not deployed");
+  if (hasNoReplicas) report("fact", "deploy.replicas", "it has none, so it is not deployed");
   const state = entry === undefined || hasNoReplicas ? "disabled" : "deployed";
   const findings: Finding[] = [];
   classify(written, SERVICE_RULES, reporter(findings, name));

@@ -20,7 +20,7 @@ const METADATA = ignored("only Docker's tools read it");
 const SANDBOXED = ignored("every process has its own sandbox, without privileges");
 const NO_BRIDGE = ignored("a network decides only which services reach each other");
 const NO_DEVICES = refused("a sandbox has no access to the host's devices");
-const NO_LIMIT = note("this limit is not enforced");
+const NO_LIMIT = fact("this limit is not enforced");
 const UNKNOWN = refused("Muster does not know this setting: remove it");
 
 /** A sandbox with the image's users has what these allow. With a single user, it is faked. */
@@ -57,26 +57,28 @@ export const SERVICE_RULES: ReadonlyMap<string, Rule> = rulesOf([
   [NO_LIMIT, "blkio_config cpus cpuset cpu_{count,percent,period,quota,rt_period,rt_runtime}"],
   [NO_LIMIT, "cpu_shares mem_swappiness memswap_limit oom_{kill_disable,score_adj} pids_limit"],
   [NO_LIMIT, "storage_opt deploy.resources.limits.{cpus,pids}"],
-  [note("the node's own limits apply"), "ulimits"],
-  [note("kernel parameters are not set"), "sysctls"],
-  [note("the host's resolver is used"), "dns dns_opt dns_search domainname"],
-  [note("the image for the members' architecture is used"), "platform build.platforms"],
-  [note("the root is writable, and every restart discards the changes"), "read_only"],
-  [note("there is no terminal or input, so a program that needs one exits"), "stdin_open tty"],
-  [note("a new volume always starts with the image's files"), "volumes.volume.nocopy"],
+  [ignored("the node's own limits apply"), "ulimits"],
+  [ignored("kernel parameters are not set"), "sysctls"],
+  [note("the host's resolver is used: it must know the names that this one does"), "dns"],
+  [fact("the host's settings for DNS apply"), "dns_opt dns_search domainname"],
+  [fact("the image for the members' architecture is used"), "platform build.platforms"],
+  [fact("the root is writable, and every restart discards the changes"), "read_only"],
+  [ignored("there is no terminal or input, so a program that needs one exits"), "stdin_open tty"],
+  [fact("a new volume always starts with the image's files"), "volumes.volume.nocopy"],
   [
-    note("a service that exits is restarted without a limit, after Muster's own pauses"),
+    fact("a service that exits is restarted without a limit, after Muster's own pauses"),
     "deploy.restart_policy.{delay,max_attempts,window}",
   ],
-  [note("this hook does not run"), "pre_stop"],
-  [note("Swarm's settings do not apply"), "deploy.{placement,rollback_config,update_config}"],
-  [note("the builder does not get it"), "build.{extra_hosts,isolation,network,shm_size,ulimits}"],
+  [note("this hook does not run: have the program do that on its stop signal"), "pre_stop"],
+  [ignored("Swarm's settings do not apply"), "deploy.{rollback_config,update_config}"],
+  [note('choose its hosts with "on" in x-muster'), "deploy.placement"],
+  [fact("the builder does not get it"), "build.{extra_hosts,isolation,network,shm_size,ulimits}"],
   [
-    note("the builder uses its cache, except as --pull says"),
+    fact("the builder uses its cache, except as --pull says"),
     "build.{no_cache,no_cache_filter,pull}",
   ],
   [
-    note("a service has no fixed address, so others must use its name"),
+    fact("a service has no fixed address, so others must use its name"),
     "mac_address networks.{ipv4_address,ipv6_address,link_local_ips,mac_address}",
   ],
   [NO_DEVICES, "device_cgroup_rules devices gpus"],
@@ -113,8 +115,8 @@ export const PROJECT_RULES: ReadonlyMap<string, Rule> = rulesOf([
   ["converted", "secrets.{content,environment,external,file} networks.internal"],
   [METADATA, "models {configs,networks,secrets,volumes}.labels"],
   [NO_BRIDGE, "networks.{attachable,driver,driver_opts,enable_ipv4,ipam}"],
-  [note("a sandbox has only IPv4"), "networks.enable_ipv6"],
-  [note("names lead only to this project's services"), "networks.external"],
+  [ignored("a sandbox has only IPv4"), "networks.enable_ipv6"],
+  [fact("names lead only to this project's services"), "networks.external"],
   [refused("it needs Swarm"), "{configs,secrets}.template_driver secrets.{driver,driver_opts}"],
 ]);
 
@@ -144,7 +146,7 @@ function judgeCapabilities(value: unknown): Verdict {
     .filter((name) => !NEEDLESS_CAPABILITY.test(name));
   if (names.length === 0) return ignored("it has these capabilities, or needs none");
   const text = `a sandbox cannot have ${names.join(", ")}`;
-  return names.some((name) => HOST_CAPABILITY.test(name)) ? refused(text) : note(text);
+  return names.some((name) => HOST_CAPABILITY.test(name)) ? refused(text) : fact(text);
 }
 
 function judgeNamespace(value: unknown): Verdict {
@@ -157,13 +159,13 @@ function judgeNamespace(value: unknown): Verdict {
 
 function judgeSecurityOptions(value: unknown): Verdict {
   const isDefault = stringsOf(value).every((option) => option.startsWith("no-new-privileges"));
-  return isDefault ? SANDBOXED : note("the sandbox's own restrictions apply");
+  return isDefault ? SANDBOXED : fact("the sandbox's own restrictions apply");
 }
 
 function judgePullPolicy(value: unknown): Verdict {
-  if (value === "never") return note("an image without build always comes from its registry");
+  if (value === "never") return fact("an image without build always comes from its registry");
   if (/^(build|missing|if_not_present)$/.test(stringOf(value))) return METADATA;
-  return note("a service with a volume keeps its image until you deploy with --pull");
+  return fact("a service with a volume keeps its image until you deploy with --pull");
 }
 
 /** Each row lists keys between spaces, where `a.{b,c}` stands for `a.b` and `a.c`. */
@@ -180,6 +182,10 @@ function rulesOf(rows: readonly [Rule, string][]): Map<string, Rule> {
 
 function ignored(text: string): Verdict {
   return { kind: "ignored", text };
+}
+
+function fact(text: string): Verdict {
+  return { kind: "fact", text };
 }
 
 function note(text: string): Verdict {

@@ -20,7 +20,7 @@ export * from "./compose_model.ts";
 export * from "./findings.ts";
 export { isSet, itemsOf, objectOf, stringOf, stringsOf } from "./json_values.ts";
 export type { VolumeEntry } from "./mounts.ts";
-export { type Build, DOCKER_BRIDGE } from "./service.ts";
+export { type Build, DOCKER_BRIDGE, isRestrictedAddress } from "./service.ts";
 export {
   SECRET_NAME,
   type ServiceOptions,

@@ -1,5 +1,5 @@
 /** A service's settings, each in one form, whichever of Docker's syntaxes the file has used. */
-import { isJsonObject, type JsonObject } from "../../../base/core/mod.ts";
+import { isJsonObject, isLoopback, type JsonObject } from "../../../base/core/mod.ts";
 import type { ImageCheck } from "../../../hosting/apps/protocol/mod.ts";
 import { entriesOf, fieldOf, itemsOf, objectOf, stringOf, stringsOf } from "./json_values.ts";
 import { RANGE_PORTS } from "./limits.ts";
@@ -93,6 +93,10 @@ interface PortEntry {
 /** Docker's own network, on which only `links` resolve. */
 export const DOCKER_BRIDGE = "bridge";
 
+/** The addresses of a LAN or a VPN. */
+const PRIVATE_ADDRESS =
+  /^(10\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.|f[cd]\w\w:)/i;
+
 const UNIT_MS = { ns: 1e-6, us: 1e-3, µs: 1e-3, ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
 
 /** Reads an entry of `services`. `project` declares the volumes and networks that it names. */
@@ -136,6 +140,11 @@ export function parseSettings(service: JsonObject, project: JsonObject): Service
     expose: stringsOf(service["expose"]).map(parsePort),
     ...parseMounts(service, project),
   };
+}
+
+/** Whether a port at this address is only for the host itself, or for a private network. */
+export function isRestrictedAddress(address: string): boolean {
+  return isLoopback(address) || PRIVATE_ADDRESS.test(address);
 }
 
 function parseBuild({ context, dockerfile, target, tags, args }: JsonObject): Build {

@@ -270,7 +270,7 @@ testRows([
     noted: /^Note: machine-learning \(expose\): .*add expose: \[PORT\]/m,
   },
   {
-    name: "a volume's own name gets a note, unlike the parser's default",
+    name: "a volume's own name is reported, unlike the parser's default",
     services: {
       web: { volumes: [volume("a", "/a"), volume("b", "/b")], networks: { n: {} }, expose: ["80"] },
     },
@@ -278,10 +278,10 @@ testRows([
       volumes: { a: { name: "shop_a" }, b: { name: "media" } },
       networks: { n: { name: "x" } },
     },
-    noted: /^Note: web \(volumes.name\): the name media .* is b,.*$/,
+    noted: /^web \(volumes.name\): the name media .* is b,.*$/,
   },
   {
-    name: "restart limits, a job's retries and copies, and tmpfs get notes",
+    name: "restart limits, a job's retries and copies, and tmpfs are reported",
     services: {
       init: { restart: "on-failure:3", scale: 2 },
       web: { tmpfs: ["/run:size=1m"], deploy: { restart_policy: { max_attempts: 3 } } },
@@ -452,7 +452,7 @@ Deno.test("the report merges equal findings, ends with the refusals, and escapes
   });
   assertEquals(reportLines(findings), [
     "Ignored: init, shm_size",
-    "Note: a, b (cpus): this limit is not enforced",
+    "a, b (cpus): this limit is not enforced",
     "Refused: a (\\x1b): Muster does not know this setting: remove it",
   ]);
 });

@@ -71,13 +71,11 @@ const REMARKS: readonly Row[] = [
   },
   {
     advice: { ...NEW_VOLUME, silent: [] },
-    expected: "The volume rows is new: it starts without data on ada",
+    expected: "",
   },
   {
     advice: { ...NEW_VOLUME, silent: ["bob", "cat"] },
-    expected:
-      "The volume rows is new: it starts without data on ada; bob, cat could not be asked " +
-      "for a copy",
+    expected: "The volume rows starts without data, but bob, cat could not be asked for a copy",
   },
   {
     advice: { code: "VOLUMES_PLACED" },
@@ -89,7 +87,7 @@ const REMARKS: readonly Row[] = [
   },
   {
     advice: { code: "FIRST_START", minutes: 10 },
-    expected: "A first start has 10 minutes to set up its volume: see muster logs",
+    expected: "",
   },
 ];
 

@@ -141,7 +141,7 @@ Deno.test(
       await t.step("a dry run prints the plan, and stores nothing", async () => {
         const plan = await shop.deploy(0, "--dry-run");
         assertMatch(plan, /^db +\S+store:1 +db:6379 +new +stops$/m);
-        assertMatch(plan, /db: The volume rows is new: it starts without data on ada/);
+        assertMatch(plan, /^New volumes on ada: shop-db\/rows$/m);
         assertMatch(plan, /Failover takes three hosts/);
         assertEquals(await shop.liveReleases(), {});
         assertNotMatch(await host.muster("secret list"), /shop/);

@@ -3,7 +3,7 @@
  * It needs a network of its own, since a server has fixed ports. `--all` adds the slow steps, which
  * start or change a server again.
  */
-import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import { assertEquals, assertMatch, assertNotMatch, assertRejects } from "@std/assert";
 import { Host } from "../../../hosting/apps/host.ts";
 import { giveOwnTun } from "../../../hosting/apps/images/own_tun.ts";
 import { startProgram } from "../../../support/cli_harness.ts";
@@ -101,6 +101,8 @@ await Host.with(async (host) => {
     await deploy(2, { replace: [/7MB/g, "much"] }, /setting work_mem.*nothing has changed/s);
     await deploy(0, { replace: [/7MB|\$\{PASSWORD}/g, "9MB"] }, /db, web deployed$/);
     assertEquals(await sql("shop", "SHOW work_mem"), "9MB");
+    await assertRejects(() => host.muster("rollback --project shop"), Error, "a new password");
+    assertEquals(await sql("shop", "SELECT 1"), "1");
     const options = "replicated: true, application: shop-db";
     await deploy(0, { replace: RENAME, options, flags: ["--prune"] }, /store, web deployed$/);
     assertEquals(await sql("shop", "SELECT sum(id) FROM orders"), "3");

@@ -103,13 +103,16 @@ export async function convertFile(
     const commands = ["  Run it:     muster dev", "  Deploy it:  muster deploy"];
     return print(["", ...remainingSteps(project), "", `In ${directory}:`, ...commands]);
   }
+  // Where the file makes clients log in, they need a token here.
+  const isSecured = notes.some(({ name }) => name === "SECURITY");
+  const token = isSecured ? " --token TOKEN" : "";
   const pronoun = Object.keys(texts).length > 1 ? "them" : "it";
   print([
     ...Object.keys(envFiles).map((path) => `Wrote ${path}: an open string, so do not commit it`),
     `Only you can read ${pronoun}, in case of passwords. In ${directory}:`,
-    "  Run it:  muster --makeMasterOnError --services services.json",
+    `  Run it:  muster --makeMasterOnError${isSecured ? " --secure" : ""} --services services.json`,
     ...files.slice(1).map(({ path }) =>
-      `  On another node:  muster --clusterip HOST:PORT --services ${path}`
+      `  On another node:  muster --clusterip HOST:PORT${token} --services ${path}`
     ),
   ]);
 }

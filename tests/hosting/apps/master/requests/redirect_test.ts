@@ -1,5 +1,5 @@
 /** A server replaces a project's database, on a simulated cluster whose clients write all along. */
-import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import { ClusterError, OUTCOME_UNKNOWN } from "../../../../../lib/base/core/mod.ts";
 import { pauseApps, unpauseApp } from "../../../../../lib/cli/commands/apps/mod.ts";
 import { Agent } from "../../../../../lib/hosting/apps/agent/agent.ts";
@@ -148,7 +148,8 @@ Deno.test("a failed copy, or a pause with a gap, leaves the clients on the old d
   assertRun(await world.move(), 1, "The tables differ");
   await world.writesTo("old");
   world.onCopy = () => Promise.reject(new ClusterError("UNAVAILABLE", "Gone", OUTCOME_UNKNOWN));
-  const { err } = await world.move();
+  const { out, err } = await world.move();
+  assertMatch(out, /If this is interrupted, shop-db keeps serving/);
   assertEquals(err.trim(), "muster: The copy was interrupted, and shop-db keeps serving: Gone");
   world.onCopy = async (stage, session) => {
     if (stage === "ended") await pauseApps(session, ["shop-web"]);
