@@ -210,6 +210,18 @@ if (Deno.build.os === "linux") {
     for (const client of idle) client.socket.destroy();
     assertEquals([await ask(route.port), proxy.pid, warned.length], ["200 ok", pid, 1]);
   });
+
+  test("a first route with compress opens without a free descriptor", async (proxy, cwd) => {
+    await using worker = await startWorker("ok");
+    const route = await proxy.open("web", { port: 0, hosts: ["a.test"] });
+    await route.setUpstreams([worker.port]);
+    const { pid } = proxy;
+    await outputOf(["prlimit", `--pid=${pid}`, "--nofile=3:256"], cwd);
+    const options = { port: route.port, compress: true };
+    await (await proxy.open("site", options)).setUpstreams([worker.port]);
+    await outputOf(["prlimit", `--pid=${pid}`, "--nofile=256:256"], cwd);
+    assertEquals([await ask(route.port), proxy.pid], ["200 ok", pid]);
+  });
 }
 
 test("a leave can be cancelled while the ports still serve", async (proxy) => {

@@ -18,7 +18,7 @@ import type { MemberFacts } from "../types.ts";
 import { Assets } from "./assets.ts";
 import { secureContextOf } from "./certificate.ts";
 import { ClientConnection } from "./client_connection.ts";
-import type { Compression } from "./compression/mod.ts";
+import { Compression } from "./compression/mod.ts";
 import { Drains } from "./drains.ts";
 import { Exchange, type ExchangeContext } from "./exchange.ts";
 import { Forwarding } from "./forwarding.ts";
@@ -219,7 +219,6 @@ export class ProxyServer implements ExchangeContext {
     route.loginService = forwardAuth && new LoginService(forwardAuth, this.#relays);
     this.#attachFiles(route, state);
     if (state.options.compress && !state.isForwarder) {
-      const { Compression } = await import("./compression/mod.ts");
       route.compression = this.#compression ??= new Compression(this.#warn);
       route.compression.start();
     }

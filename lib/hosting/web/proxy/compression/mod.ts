@@ -1,5 +1,6 @@
 /**
- * Gzips responses. The proxy loads this module for the first route with the option `compress`.
+ * Gzips the responses of routes with the option `compress`. It is not loaded lazily, because an
+ * import without a free file descriptor can abort the process.
  *
  *     Exchange ─► Compression ─► GzipBody ─► ProxyResponse
  *                                   ⇅
