@@ -12,6 +12,7 @@ import type {
 import { CERTS_CHECK_MS, CERTS_REQUEST_MS, CERTS_RETIRED_KEYS } from "./limits.ts";
 import { afterSetup } from "./schedule.ts";
 import type { CaSettings } from "./types.ts";
+import { CERTIFICATE_OBSTACLES, type CertificateObstacle } from "./obstacles.ts";
 
 /** What the account's key is bound to. No host name has a space. */
 export const ACCOUNT_CONTEXT = "ACME account";
@@ -50,15 +51,11 @@ export class CertificateStore {
   }
 
   /** Why no certificate can be stored now. */
-  get obstacle(): string | undefined {
+  get obstacle(): CertificateObstacle | undefined {
     const { account } = this.copy;
-    if (account === undefined) {
-      return "No CA is set up: run muster certs setup --email ADDRESS --directory URL";
-    }
-    if (this.#keys.isCompromised) return "The cluster's compromised CA is still being replaced";
-    if (this.#keys.has(account.key)) return undefined;
-    return "The master cannot get the certificates' encryption key: start a member that may " +
-      "vote and has it. If the key is lost, run muster certs setup with --reset";
+    if (account === undefined) return "no-ca";
+    if (this.#keys.isCompromised) return "compromised";
+    return this.#keys.has(account.key) ? undefined : "no-key";
   }
 
   seal(text: string, context: string): string {
@@ -117,7 +114,7 @@ export class CertificateStore {
   async export(): Promise<ExportedCertificates | null> {
     const { account, rows } = await this.#table.read();
     if (account === undefined) return null;
-    if (this.obstacle !== undefined) throw new ClusterError("UNAVAILABLE", this.obstacle);
+    if (this.obstacle) throw new ClusterError("UNAVAILABLE", CERTIFICATE_OBSTACLES[this.obstacle]);
     const certificates = [...rows.values()].flatMap(({ host, certificate }) => {
       if (certificate === undefined) return [];
       const { sealed, ...fields } = certificate;

@@ -36,6 +36,7 @@ import type {
   CertificateUsers,
   CertificateView,
 } from "./types.ts";
+import type { CertificateObstacle } from "./obstacles.ts";
 
 /** The parts that certificates depend on. */
 export interface CertificatesParts {
@@ -137,7 +138,7 @@ export class Certificates implements Part, AppCertificates {
   }
 
   /** See {@linkcode AppCertificates.obstacle}. */
-  obstacle(): string | undefined {
+  obstacle(): CertificateObstacle | undefined {
     return this.#store.obstacle;
   }
 

@@ -14,6 +14,7 @@
  * | the part: services, and calls to members     | `certificates.ts`      |
  * | when to order, back off and forget (pure)    | `schedule.ts`          |
  * | the master's orders                          | `orders.ts`            |
+ * | what prevents all orders                     | `obstacles.ts`         |
  * | the master's writes, and key rotation        | `certificate_store.ts` |
  * | the replicated table                         | `certificate_table.ts` |
  * | a member's routes and their certificates     | `local_routes.ts`      |
@@ -30,6 +31,7 @@ export type { ExportedCertificates } from "./certificate_store.ts";
 export { CERTIFICATE_TABLE } from "./certificate_table.ts";
 export * from "./certificates.ts";
 export { CERTS_REQUEST_MS } from "./limits.ts";
+export { CERTIFICATE_OBSTACLES } from "./obstacles.ts";
 export { CERTS_SERVICE, type CertsRequest } from "./requests.ts";
 export type {
   AppCertificates,

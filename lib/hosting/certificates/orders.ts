@@ -26,6 +26,7 @@ import type {
   RenewalQuery,
   Setback,
 } from "./types.ts";
+import { CERTIFICATE_OBSTACLES } from "./obstacles.ts";
 
 type Update = (row: HostRow) => HostRow;
 
@@ -98,7 +99,8 @@ export class Orders {
         isOrdering,
         attempts: row.attempts,
         problem: wanted.has(host)
-          ? obstacle ?? this.#obstacles.get(host) ?? lost ?? row.error ?? null
+          ? (obstacle && CERTIFICATE_OBSTACLES[obstacle]) ?? this.#obstacles.get(host) ?? lost ??
+            row.error ?? null
           : null,
       };
     });

@@ -1,5 +1,6 @@
 import type { Millis, NodeId } from "../../base/core/mod.ts";
 import type { Certify, Challenge } from "../web/mod.ts";
+import type { CertificateObstacle } from "./obstacles.ts";
 
 /** One name, as `muster certs` shows it. Times are in Unix milliseconds. */
 export interface CertificateView {
@@ -48,7 +49,7 @@ export interface AppCertificates {
   /** The names on this member whose certificates, if they have any, it has yet to fetch. */
   awaitedHosts(): string[];
   /** On the master: why no certificate can be ordered now. */
-  obstacle(): string | undefined;
+  obstacle(): CertificateObstacle | undefined;
   /** On the master: the names of an application. */
   viewsOf(app: string): CertificateView[];
   /** On the master: whether a certificate is stored for a name. */

@@ -63,6 +63,7 @@ import {
   withApproved,
 } from "../starts.ts";
 import { VolumeRequests } from "../volumes/mod.ts";
+import { CERTIFICATE_OBSTACLES } from "../../../certificates/mod.ts";
 
 type Records = ReadonlyMap<string, AppRecord>;
 
@@ -265,7 +266,10 @@ export class ReleaseChecks {
     const served = hostsOf(live);
     const host = hostsOf(application).find((is) => !served.includes(is) && !certificates?.has(is));
     if (host === undefined) return;
-    throw new ClusterError("BAD_REQUEST", `${host} would get no certificate. ${obstacle}`);
+    throw new ClusterError(
+      "BAD_REQUEST",
+      `${host} would get no certificate. ${CERTIFICATE_OBSTACLES[obstacle]}`,
+    );
   }
 
   #checkPatroniStore(): void {
