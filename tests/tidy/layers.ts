@@ -144,7 +144,7 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
   logs: "wire part client",
   secrets: "rpc part consensus state/store state security",
   exclusions: "",
-  web: "routes",
+  web: "exclusions routes",
   certificates: "rpc part consensus state/store state security web",
   "workers/supervision": "",
   "workers/switching": "workers/supervision",

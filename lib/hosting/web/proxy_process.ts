@@ -1,4 +1,5 @@
 import { ClusterError, messageOf, type RunningProcess, type Timer } from "../../base/core/mod.ts";
+import { PROJECT_DISK, repositoryOf } from "../exclusions/mod.ts";
 import { PROXY_SILENCE_MS, PROXY_START_MS, REPORT_MS } from "./limits.ts";
 import type { Command, Reply, Report } from "./messages.ts";
 import { proxyCommand, proxyPreamble } from "./proxy_entry.ts";
@@ -33,8 +34,10 @@ export class ProxyProcess {
   constructor(context: ProxyContext, events: ProxyEvents, project?: string) {
     this.#context = context;
     this.#events = events;
+    // The ignore files of a project's repository decide what is served.
+    const source = project && (repositoryOf(PROJECT_DISK, project) ?? project);
     const start = {
-      command: proxyCommand([context.apps ?? [], project ?? []].flat()),
+      command: proxyCommand([context.apps ?? [], source ?? []].flat()),
       env: ENVIRONMENT,
       stopTimeoutMs: REPORT_MS,
       priority: "node" as const,

@@ -118,6 +118,8 @@ export interface StaticPlan extends StaticOptions {
    * files are those in `MemberFacts.project`.
    */
   readonly index?: string;
+  /** Without `index`: the paths that a release would have even if git ignores them. */
+  readonly needed?: readonly string[];
 }
 
 /** The traffic of one program on this node. Totals survive reloads and restarts of the proxy. */

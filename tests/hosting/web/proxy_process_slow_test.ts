@@ -144,7 +144,9 @@ test("the program's secrets are masked in its access log", async (proxy) => {
   const route = await proxy.open("web", { port: 0, accessLog: true }, context);
   await route.setUpstreams([worker.port]);
   await ask(route.port, "GET /hook?key=s3cret%2fkey");
+  await ask(route.port, "GET /reset?user=ada&token=visitor");
   await route.close(60_000);
+  assertMatch(lines.join("\n"), / path=\/reset\?user=ada&token=\*\*\* status=200 /);
   assertMatch(lines.join("\n"), / path=\/hook\?key=\*\*\* status=200 /);
 });
 

@@ -6,12 +6,14 @@ import {
   checkSchedules,
   checkWrittenFile,
   DEFAULT_TCP_HOST,
+  outputsOf,
   type PrivatePort,
   programsOf,
   readApplication,
   withDefaults,
   withTcpHost,
 } from "../../../hosting/apps/config/mod.ts";
+import { namedPaths } from "../../../hosting/apps/files/mod.ts";
 import { declare } from "../../../hosting/apps/master/mod.ts";
 import { type Clock, diskMessageOf, isJsonObject, messageOf } from "../../../base/core/mod.ts";
 import type { FurtherPart, NodeOptions, OwnParts } from "../../../node/mod.ts";
@@ -88,13 +90,16 @@ export function projectPrograms(
   directory: string,
   address: string,
 ): AppProgram[] {
+  const needed = [...namedPaths(application), ...outputsOf(application)];
   return programsOf(application).map(({ plan, ...program }) => {
     const env = {
       ...withTcpHost(application, plan.env),
       ...projectVariables(application, address),
       ...plan.tcp?.primary && ONLY_COPY,
     };
-    return { ...program, plan: { ...plan, cwd: resolve(directory, plan.cwd ?? "."), env } };
+    const cwd = resolve(directory, plan.cwd ?? ".");
+    const site = plan.static && { static: { ...plan.static, needed } };
+    return { ...program, plan: { ...plan, ...site, cwd, env } };
   });
 }
 

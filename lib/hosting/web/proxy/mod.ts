@@ -47,7 +47,8 @@
  * | static files from other releases                | `assets.ts`              |
  * | their CORS headers                              | `asset_response.ts`      |
  * | a program that is a directory                   | `static_site.ts`         |
- * | its files, in a release or in development       | `site_files.ts`          |
+ * | its files in a release                          | `site_files.ts`          |
+ * | its files in development                        | `project_files.ts`       |
  * | verifying and caching files of releases         | `stored_files.ts`        |
  * | media types, conditions and ranges              | `file_response.ts`       |
  * | streaming a file                                | `file_source.ts`         |

@@ -32,7 +32,7 @@ import type { ProxyLimits } from "./proxy_limits.ts";
 import { readProxyHeader } from "./proxy_protocol.ts";
 import { ProxyRoute } from "./proxy_route.ts";
 import { RelayServer } from "./relay_server.ts";
-import { ProjectFiles, ReleaseFiles } from "./site_files.ts";
+import { ReleaseFiles } from "./site_files.ts";
 import { awaitsCertificate } from "./starting_sites.ts";
 import { StaticSite } from "./static_site.ts";
 import { StoredFiles } from "./stored_files.ts";
@@ -217,7 +217,14 @@ export class ProxyServer implements ExchangeContext {
     const route = new ProxyRoute(state, address, traffic, this.#forwarding);
     const { forwardAuth } = state.options;
     route.loginService = forwardAuth && new LoginService(forwardAuth, this.#relays);
-    this.#attachFiles(route, state);
+    const { store, options: { assets }, static: plan } = state;
+    route.assets = store && assets && new Assets(store, assets, this.#files);
+    if (plan !== undefined) {
+      const files = store && plan.index
+        ? new ReleaseFiles(store.directory, plan.index, this.#files)
+        : await (await import("./project_files.ts")).ProjectFiles.open(this.#facts.project, plan);
+      route.site = new StaticSite(plan, route.prefix, files, route.assets);
+    }
     if (state.options.compress && !state.isForwarder) {
       route.compression = this.#compression ??= new Compression(this.#warn);
       route.compression.start();
@@ -248,15 +255,6 @@ export class ProxyServer implements ExchangeContext {
     }
     this.#routes.set(state.route, { route, port });
     return { host: address, port: port.number };
-  }
-
-  #attachFiles(route: ProxyRoute, { store, options: { assets }, static: plan }: RouteState): void {
-    route.assets = store && assets && new Assets(store, assets, this.#files);
-    if (plan === undefined) return;
-    const files = store && plan.index
-      ? new ReleaseFiles(store.directory, plan.index, this.#files)
-      : new ProjectFiles(this.#facts.project);
-    route.site = new StaticSite(plan, route.prefix, files, route.assets);
   }
 
   /** Refuses a damaged chain only if it would replace another: it may still suit the clients. */

@@ -1,4 +1,3 @@
-import { createReadStream } from "node:fs";
 import type { AssetEntry } from "../types.ts";
 import type { ServedFile } from "./file_response.ts";
 import { readIndex, type StoredFiles } from "./stored_files.ts";
@@ -28,41 +27,5 @@ export class ReleaseFiles implements SiteFiles {
     const entry = file === undefined && this.#index.get(path);
     if (entry) this.#found.set(entry[0], file = this.#stored.fileOf(this.#directory, entry));
     return file;
-  }
-}
-
-/** The files of a developer's directory, as they are now. As in a release, no link is followed. */
-export class ProjectFiles implements SiteFiles {
-  readonly #root: string;
-
-  constructor(root: string | undefined) {
-    if (root === undefined) throw new Error("a static site needs a release or a project");
-    this.#root = root;
-  }
-
-  find(path: string): ServedFile | undefined {
-    let at = this.#root;
-    let info: Deno.FileInfo | undefined;
-    try {
-      for (const name of path.split("/")) {
-        at += `/${name}`;
-        info = Deno.lstatSync(at);
-        if (info.isSymlink) return undefined;
-      }
-    } catch {
-      return undefined;
-    }
-    if (!info?.isFile) return undefined;
-    const { size, ino, mtime } = info;
-    return {
-      path,
-      size,
-      etag: `"${ino}-${size}-${mtime?.getTime()}"`,
-      async *read(start: number, end: number): AsyncGenerator<Uint8Array> {
-        const stream = createReadStream(at, { start, end: end - 1 });
-        yield* stream;
-        if (stream.bytesRead < end - start) throw new Error("it has changed");
-      },
-    };
   }
 }

@@ -358,6 +358,29 @@ Deno.test("muster dev runs replicas, a forwarded site and a singleton with a che
     await dev.says(/beat#\d interrupted/);
   }));
 
+Deno.test("muster dev does not serve what a deploy would leave out", () =>
+  inFolder(async (folder) => {
+    const port = freePort();
+    const build = { command: "mkdir -p dist; printf built > dist/a.js", outputs: ["dist"] };
+    const programs = { site: { static: ".", http: { port } } };
+    for (const name of [".git", "site"]) Deno.mkdirSync(`${folder}/${name}`);
+    save(`${folder}/.gitignore`, "*.sql\ndist\n");
+    save(`${folder}/site/index.html`, "home");
+    save(`${folder}/site/services.json`, { name: "shop", build, programs });
+    await using dev = new Dev(`${folder}/site`);
+    await dev.says(/shop\/site serves/);
+    save(`${folder}/site/dump.sql`, "private");
+    save(
+      `${folder}/site/invite`,
+      `muster-1-${"a".repeat(64)}-v${"b".repeat(10)}-${"c".repeat(40)}`,
+    );
+    const paths = ["/", "/dist/a.js", "/dump.sql", "/invite"];
+    assertEquals(
+      await Promise.all(paths.map((path) => ask(port, `GET ${path}`))),
+      ["200 home", "200 built", "404 Not found", "404 Not found"],
+    );
+  }));
+
 Deno.test("muster dev serves a static site as it is edited, beside an HTTP/2 program", () =>
   inFolder(async (folder) => {
     const http = { port: freePort(), domain: "shop.example.com" };
