@@ -37,6 +37,7 @@ export function hasMigration({ migrate, programs }: Application): boolean {
 
 /** The variables of a process that belongs to no program. */
 export interface HookVariables {
+  /** The values by name. */
   readonly env: Readonly<Record<string, string>>;
   /** A file with more, relative to the release unless it is absolute. */
   readonly envFile?: string;

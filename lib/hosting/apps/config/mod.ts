@@ -45,6 +45,7 @@ export {
   hookNotes,
   hookOf,
   HOOKS,
+  type HookVariables,
   hookVariables,
   outputsOf,
   variablesFor,
