@@ -113,7 +113,7 @@ check_shell() {
   # Files that are sourced have no shebang (SC2148).
   run shellcheck --severity=warning --exclude=SC2148 ./*.sh examples/*.sh ../bin/* ../deploy/*.sh \
     ../deploy/systemd/*.sh ../examples/*/start.sh ../../tests/prove/{,runner/}*.sh \
-    ../../tests/clients/programs/*.sh
+    ../../tests/clients/programs/*.sh ../../lib/cli/projects/convert/*.sh
   # These run as one script.
   local steps=../../lib/cli/commands/machine/steps
   run shellcheck --severity=warning --shell=sh <(cat "$steps"/*.sh)

@@ -11,6 +11,7 @@ import { type Group, isPinned, nestedIn } from "./groups.ts";
 import { nestedVolumesEnv } from "./nested_volumes.ts";
 import { namesOf, networkOf } from "./networks.ts";
 import { type Program, programOf } from "./programs.ts";
+import { noteSaving } from "./redis.ts";
 import { type Secrets, SecretValues } from "./secret_values.ts";
 import type { Stack } from "./stack.ts";
 import { sortedEntries, withoutEmpty } from "./values.ts";
@@ -32,6 +33,7 @@ export function applicationOf(
     const network = networkOf(draft, group, Object.keys(names), stack);
     return { ...program, fields: { ...program.fields, ...network && { network } } };
   });
+  for (const draft of drafts) noteSaving(draft, group, stack);
   const shared = withSharedVariables(programs);
   const file = withoutEmpty({
     name,

@@ -14,6 +14,7 @@ import { dataStoreOf } from "./data_stores.ts";
 import { dependenciesOf, deployOrder } from "./deploy_order.ts";
 import { type Draft, draftServices } from "./drafts.ts";
 import { type Group, groupServices, volumesFor } from "./groups.ts";
+import { appendOnlyIn } from "./redis.ts";
 import { knownImageOf, serverNameOf, serverOf } from "./servers.ts";
 import { stackOf } from "./stack.ts";
 
@@ -61,7 +62,7 @@ function summaryOf(draft: Draft, group: Group, drafts: readonly Draft[]): Conver
       { name, path, kind, source, isSeeded: fields.seed !== undefined }
     )),
     dependencies: dependenciesOf(draft, drafts),
-    savesRarely: draft.savesRarely,
+    savesRarely: draft.snapshots !== undefined && appendOnlyIn(draft, group) === undefined,
     isDataStore,
     isPostgres: isDataStore && knownImageOf(draft.service) !== undefined,
   };

@@ -95,7 +95,7 @@ const ENGINES: readonly Engine[] = [
     database: "redis",
     images: /^(redis|valkey\/valkey)$/,
     versionVariables: ["REDIS_VERSION", "VALKEY_VERSION", "REDIS_DOWNLOAD_URL"],
-    directory: (server) => optionOf(server, "--dir") ?? "/data",
+    directory: (server) => posix.resolve("/data", optionOf(server, "--dir") ?? "."),
     port: (server) => optionOf(server, "--port"),
   },
 ];

@@ -1,5 +1,4 @@
 /** Gathers what is known about each service, before the services are grouped into applications. */
-import { noteRareSaves } from "./data_stores.ts";
 import {
   checkFixedAddresses,
   checkNamedServices,
@@ -10,8 +9,9 @@ import {
 } from "./host_names.ts";
 import { checkFirstProcess, imageOf, type ServiceImage } from "./image_sources.ts";
 import { settingTextsOf } from "./mentions.ts";
+import { type Snapshots, snapshotsOf, withConfiguration } from "./redis.ts";
 import { type Role, roleOf } from "./roles.ts";
-import type { Service, Stack } from "./stack.ts";
+import { ownWordsOf, type Service, type Stack } from "./stack.ts";
 import { type Storage, storageOf } from "./storage.ts";
 
 /** A service with its image, storage and role. */
@@ -24,8 +24,10 @@ export interface Draft extends Storage, Role {
   readonly loginHosts: ReadonlyMap<string, Service>;
   /** The services that its settings use as hosts. */
   readonly mentioned: ReadonlySet<Service>;
-  /** See `ConvertedService.savesRarely`. */
-  readonly savesRarely: boolean;
+  /** Its own `entrypoint` and `command`. Flags stand for a mounted configuration of Redis. */
+  readonly configuredWords: readonly string[];
+  /** Set for a Redis that saves only snapshots to its volume. */
+  readonly snapshots: Snapshots | undefined;
 }
 
 /** Drafts the deployed services. Roles come last, since they depend on the others' settings. */
@@ -62,6 +64,7 @@ export function draftServices(stack: Stack): Draft[] {
     hosts,
     loginHosts: new Map(logins.map(({ host, to }) => [host, to])),
     mentioned: new Set(references.map(({ to }) => to)),
-    savesRarely: storage.volumes.length > 0 && noteRareSaves(service, texts),
+    configuredWords: withConfiguration(ownWordsOf(service), service, texts),
+    snapshots: snapshotsOf(service, texts, storage.volumes),
   }));
 }

@@ -20,6 +20,7 @@
  * | writing its programs                       | `programs.ts`, `supervision.ts`           |
  * | the server of a `replicated` service       | `servers.ts`, `server_files.ts`           |
  * | recognizing databases for backups          | `database_backups.ts`                     |
+ * | how Redis saves its data                   | `redis.ts`, `append_only.sh`              |
  * | each volume's `backup`                     | `volume_backups.ts`                       |
  * | names, small helpers, and bounds           | `values.ts`, `limits.ts`                  |
  *
@@ -29,4 +30,5 @@ export { type Finding, optionLine, reportLines } from "../model/mod.ts";
 export type * from "./conversion.ts";
 export { convertProject } from "./convert_project.ts";
 export { type NestedVolume, nestedVolumesOf } from "./nested_volumes.ts";
+export { turnsOnAppendOnly } from "./redis.ts";
 export { serverNameOf } from "./servers.ts";

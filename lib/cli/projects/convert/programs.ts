@@ -9,6 +9,7 @@ import type { Draft } from "./drafts.ts";
 import type { Group } from "./groups.ts";
 import { LONGEST_MS } from "./limits.ts";
 import type { Mount } from "./mounted_files.ts";
+import { appendOnlyIn } from "./redis.ts";
 import type { SecretValues } from "./secret_values.ts";
 import { dependsOn, type Service } from "./stack.ts";
 import { memoryLimitOf, portFields, supervisedFields } from "./supervision.ts";
@@ -28,7 +29,7 @@ export interface Program {
 export function programOf(draft: Draft, group: ChosenGroup, values: SecretValues): Program {
   const { service, runs } = draft;
   const env = values.hideEnvironment();
-  const command = commandFields(service, values);
+  const command = commandFields(draft, group, values);
   const mounts = draft.mounts.map((mount) => [mount.target, mountSource(mount, values, group)]);
   const after = group.drafts
     .filter((other) => runs !== "cron" && other.runs === runs && dependsOn(service, other.service));
@@ -58,13 +59,17 @@ function ownImageOf({ image: { identity } }: Draft, { main, drafts }: Group): un
   return first === main ? undefined : first?.image.field;
 }
 
-function commandFields(service: Service, values: SecretValues): JsonObject {
+function commandFields(draft: Draft, group: Group, values: SecretValues): JsonObject {
+  const { service } = draft;
   const { fromVariables, config } = service;
+  const appendOnly = appendOnlyIn(draft, group);
   // Like an empty array, `[""]` removes the image's entrypoint.
   const own = service.entrypoint?.join("") === "" ? [] : service.entrypoint;
-  const entrypoint = own && values.hideWords("entrypoint", own, fromVariables.entrypoint);
+  const hidden = own && values.hideWords("entrypoint", own, fromVariables.entrypoint);
   const before = own ?? config?.entrypoint;
-  const command = values.hideWords("command", service.command, fromVariables.command, before);
+  const words = appendOnly?.command ?? service.command;
+  const command = values.hideWords("command", words, fromVariables.command, before);
+  const entrypoint = appendOnly ? [...appendOnly.wrapper, ...hidden ?? before ?? []] : hidden;
   return { ...entrypoint && { entrypoint }, ...command.length > 0 && { command } };
 }
 

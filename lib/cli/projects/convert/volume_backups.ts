@@ -5,7 +5,7 @@ import { objectOf, optionLine, stringsOf } from "../model/mod.ts";
 import { type Database, databaseOf, missedBackup, type NoBackup } from "./database_backups.ts";
 import type { Draft } from "./drafts.ts";
 import { type Group, volumesFor } from "./groups.ts";
-import { ownWordsOf, type Stack } from "./stack.ts";
+import type { Stack } from "./stack.ts";
 import { fieldOf } from "./values.ts";
 
 /** Those fields by volume, except a `backup` from `x-muster`. It notes missed databases. */
@@ -45,7 +45,7 @@ function reachableDatabaseOf(draft: Draft, group: Group): Database | NoBackup | 
     image: service.build ? undefined : service.image,
     config: service.config,
     environment: Object.fromEntries(service.environment),
-    command: ownWordsOf(service),
+    command: draft.configuredWords,
     volumes: volumesFor(draft, group).map(({ path }) => path),
   });
   if (database === undefined || "reason" in database) return database;

@@ -13,7 +13,7 @@ import {
   type ProjectVolume,
   type ReleaseImage,
 } from "../../../hosting/apps/protocol/mod.ts";
-import { nestedVolumesOf } from "../convert/mod.ts";
+import { nestedVolumesOf, turnsOnAppendOnly } from "../convert/mod.ts";
 import { objectOf } from "../model/mod.ts";
 import {
   changedSettings,
@@ -211,7 +211,10 @@ function movedImageVolumes(app: WantedApp, before: ProjectApp): Reason[] {
 function movedDataSettings(app: WantedApp, before: ProjectApp): Reason[] {
   const volumes = volumesOf(before.live?.application);
   const changed = changedSettings(app, before, (settings) => dataSettings(settings, volumes));
-  return changed.flatMap((name) => {
+  // A release that turns the append-only file on leaves both it and the snapshot usable.
+  const keepsBoth = continuedPrograms(app, before).flatMap(({ old, now }) => [old, now])
+    .some(({ file, name }) => turnsOnAppendOnly(objectOf(file["programs"])[name]));
+  return changed.filter((name) => name !== "--appendonly" || !keepsBoth).flatMap((name) => {
     const remedy = name === "--appendonly" ? APPEND_ONLY_REMEDY : "Set it to its earlier value";
     return allowable(`${name} has changed, in the file or the image`, remedy);
   });

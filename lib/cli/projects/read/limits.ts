@@ -6,5 +6,7 @@ export const PARSER_MS = 120_000;
 export const PARSER_OUTPUT_BYTES = 16_777_216;
 /** Bytes of a mounted file that is read: the size of the largest secret. */
 export const TEXT_BYTES = 65_536;
+/** Bytes of a `.conf` file with its comments. The one that comes with Redis has over 100 kB. */
+export const COMMENTED_BYTES = 262_144;
 /** Entries of a mounted directory that are examined: a configuration has far fewer. */
 export const EXAMINED_ENTRIES = 256;

@@ -4,7 +4,7 @@ import { basename, dirname, isAbsolute, join, relative, resolve, sep } from "nod
 import type { ComposeModel } from "../model/mod.ts";
 import { readWholeSync } from "../../../base/whole_files/mod.ts";
 import type { ProjectFiles } from "./files.ts";
-import { EXAMINED_ENTRIES, TEXT_BYTES } from "./limits.ts";
+import { COMMENTED_BYTES, EXAMINED_ENTRIES, TEXT_BYTES } from "./limits.ts";
 import type { LocalPath } from "./project.ts";
 
 /** The files that only keep an empty directory in version control, or that a desktop leaves. */
@@ -45,7 +45,7 @@ function examine(path: string, top: string, isSecret: boolean): LocalPath {
     }
     const stat = statSync(path);
     if (stat.isFile()) {
-      const text = isInside || isSecret ? readShortText(path) : null;
+      const text = isSecret ? readShortText(path) : isInside ? readSettings(path) : null;
       return { kind: "file", ...place, ...text !== null && { text } };
     }
     if (!stat.isDirectory()) return { kind: "other", ...place };
@@ -78,16 +78,24 @@ function examineDirectory(top: string): LocalPath {
       const entries = readdirSync(full).sort().slice(0, EXAMINED_ENTRIES);
       queue.push(...entries.map((entry) => `${path}/${entry}`));
     } else if (!PLACEHOLDERS.includes(name)) {
-      files.set(path, stat.isFile() ? readShortText(full) : null);
+      files.set(path, stat.isFile() ? readSettings(full) : null);
     }
   }
   if (files.size === 0) return { kind: "empty" };
   return { kind: "directory", files: Object.fromEntries(files) };
 }
 
+/** Like `readShortText`, but a long `.conf` file, such as Redis's example, loses its comments. */
+function readSettings(path: string): string | null {
+  const text = readShortText(path);
+  if (text !== null || !path.endsWith(".conf")) return text;
+  const settings = readShortText(path, COMMENTED_BYTES)?.replaceAll(/^#.*\n/gm, "");
+  return settings !== undefined && settings.length <= TEXT_BYTES ? settings : null;
+}
+
 /** A file's exact contents, or `null` if it is long or not text. */
-function readShortText(path: string): string | null {
-  if (statSync(path).size > TEXT_BYTES) return null;
+function readShortText(path: string, maxBytes = TEXT_BYTES): string | null {
+  if (statSync(path).size > maxBytes) return null;
   const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(readWholeSync(path));
   return /[\0\ufffd]/.test(text) ? null : text;
 }

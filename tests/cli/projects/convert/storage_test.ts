@@ -1,5 +1,4 @@
-import { assertMatch } from "@std/assert";
-import { bind, convert, local, testRows, volume } from "./examples.ts";
+import { bind, local, testRows, volume } from "./examples.ts";
 
 const WITH_FILES = { data: { kind: "directory", files: { "a.txt": "a" } } } as const;
 const MISSING_SIBLING = { kind: "absent", isSibling: true } as const;
@@ -314,33 +313,3 @@ testRows([
     refused: /data\/vars has secrets/,
   },
 ]);
-
-Deno.test("a server that saves its memory only now and then gets a note with the remedy", () => {
-  const conf = [volume("data", "/data"), bind("conf", "/etc/redis.conf")];
-  const rows = [
-    { service: {}, remedy: /once an hour.*--appendonly yes.*CONFIG SET.*status:ok.*starts empty/ },
-    { service: { image: "valkey/valkey:8" }, remedy: /--appendonly yes/ },
-    { service: { command: ["redis-server", "--save", "60", "1"] }, remedy: /--appendonly yes/ },
-    { service: { volumes: conf }, text: "# appendonly yes", remedy: /--appendonly yes/ },
-    { service: { volumes: conf }, text: "appendonly yes" },
-    { service: { command: ["redis-server", "--appendonly", "yes"] } },
-    { service: { command: ["sh", "-c", 'redis-server --appendonly "yes"'] } },
-    { service: { image: "redis/redis-stack", environment: { REDIS_ARGS: "--appendonly yes" } } },
-    { service: { image: "bitnami/redis" } },
-    {
-      service: { image: "bitnami/redis", environment: { REDIS_AOF_ENABLED: "no" } },
-      remedy: /REDIS_AOF_ENABLED=yes.*starts empty/,
-    },
-    { service: { image: "dragonflydb/dragonfly" }, remedy: /--snapshot_cron/ },
-    { service: { command: ["redis-cli", "ping"] } },
-    { service: { volumes: [] } },
-  ];
-  for (const { service, text = "", remedy = /^$/ } of rows) {
-    const { findings } = convert({
-      services: { cache: { image: "redis", volumes: [volume("data", "/data")], ...service } },
-      paths: { conf: { kind: "file", text } },
-    });
-    const note = findings.find(({ text }) => text.includes("in memory"))?.text ?? "";
-    assertMatch(note, remedy, JSON.stringify([service, text, note]));
-  }
-});

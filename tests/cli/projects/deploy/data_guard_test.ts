@@ -9,6 +9,11 @@ import type {
   ProjectApp,
   ReleaseImage,
 } from "../../../../lib/hosting/apps/protocol/mod.ts";
+import { convert, valueAt } from "../convert/examples.ts";
+import { redisExample } from "../convert/redis_examples.ts";
+
+const [REDIS] = convert(redisExample({})).applications;
+const WITH_STANDBY = valueAt(REDIS?.file, "programs.cache") as JsonObject;
 
 /** How an application differs from a database `db` with the volume `data` at `/pg`. */
 interface Edit {
@@ -232,6 +237,18 @@ const CASES: readonly {
     edit: "--appendonly for an existing Redis",
     after: [{ program: { command: ["--appendonly", "yes"] } }],
     hazard: /^--appendonly.*CONFIG SET appendonly yes/,
+  },
+  { edit: "a standby for an existing Redis", after: [{ program: WITH_STANDBY }] },
+  {
+    edit: "a Redis with a standby that takes over its append-only file",
+    before: [live({ program: WITH_STANDBY })],
+    after: [{ program: { command: ["--appendonly", "yes"] } }],
+  },
+  {
+    edit: "another snapshot for a Redis with a standby",
+    before: [live({ program: WITH_STANDBY })],
+    after: [{ program: { command: ["--dbfilename", "own.rdb"] } }],
+    hazard: /^--dbfilename/,
   },
   { edit: "another DB_PATH", after: [{ fields: { env: { DB_PATH: "/x" } } }], hazard: /^DB_PATH/ },
   {

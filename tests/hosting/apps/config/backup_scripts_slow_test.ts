@@ -2,6 +2,8 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { backupScript } from "../../../../lib/hosting/apps/config/backup_scripts/mod.ts";
 import { readApplication } from "../../../../lib/hosting/apps/config/mod.ts";
+import { convert, valueAt } from "../../../cli/projects/convert/examples.ts";
+import { OFFICIAL, redisExample } from "../../../cli/projects/convert/redis_examples.ts";
 import { DatabaseServer, MYSQLD, needing } from "../../../support/database_server.ts";
 import { freePort } from "../../../support/free_ports.ts";
 import { hasCommands } from "../../../support/images.ts";
@@ -167,31 +169,39 @@ Deno.test(
     }),
 );
 
-/** A Redis server on loopback, which ends when it is disposed. */
+/** A Redis server, which ends when it is disposed. */
+interface Redis extends AsyncDisposable {
+  readonly kind: string;
+  readonly port: number;
+  readonly directory: string;
+  ask(...words: string[]): Promise<string>;
+  kill(): Promise<void>;
+}
+
+/** Starts Redis on loopback. `commandFor` gives the command that runs it with some flags. */
 async function startRedis(
   directory: string,
   flags: string[],
-): Promise<{ kind: string; port: number; directory: string; ask: Ask } & AsyncDisposable> {
+  commandFor = (all: string[]) => ["redis-server", ...all],
+): Promise<Redis> {
   const port = freePort();
   const settings = ["--bind", "127.0.0.1", "--port", `${port}`, "--repl-diskless-sync-delay", "0"];
-  const child = new Deno.Command("redis-server", {
-    args: [...settings, "--requirepass", PASSWORD, ...flags],
-    cwd: directory,
-    stdout: "null",
-  }).spawn();
-  const ask: Ask = async (...words) => {
+  const [program = "", ...args] = commandFor([...settings, "--requirepass", PASSWORD, ...flags]);
+  const child = new Deno.Command(program, { args, cwd: directory, stdout: "null" }).spawn();
+  const ask = async (...words: string[]) => {
     const command = ["redis-cli", "-p", `${port}`, ...words];
     return (await outputOf(command, "/", { REDISCLI_AUTH: PASSWORD })).trim();
   };
   await secondsUntil("Redis answers", async () => await ask("ping").catch(String) === "PONG");
-  const stop = async () => {
-    child.kill();
+  let hasEnded = false;
+  const end = async (signal: Deno.Signal) => {
+    if (!hasEnded) child.kill(signal);
+    hasEnded = true;
     await child.status;
   };
-  return { kind: "redis", port, directory, ask, [Symbol.asyncDispose]: stop };
+  const kill = () => end("SIGKILL");
+  return { kind: "redis", port, directory, ask, kill, [Symbol.asyncDispose]: () => end("SIGTERM") };
 }
-
-type Ask = (...words: string[]) => Promise<string>;
 
 const NEEDS_REDIS = { ignore: !hasCommands("redis-server", "redis-cli") };
 
@@ -255,5 +265,101 @@ Deno.test(
       const elsewhere = { ...server, directory: await Deno.makeTempDir({ dir: folder }) };
       const misplaced = () => backUp(elsewhere, folder, { REDIS_PASSWORD: PASSWORD });
       await assertRejects(misplaced, Error, "is not in the volume");
+    }),
+);
+
+/** Like the official image's entrypoint, it fails on a broken link. */
+const ENTRYPOINT = ["sh", "-ec", 'stat -L -- * . >/dev/null; exec "$@"', "docker-entrypoint.sh"];
+
+/** The program that a Compose project gives a Redis with a standby. */
+function withStandby(command: string[]): { entrypoint: string[]; command: string[] } {
+  const example = redisExample({
+    service: { command },
+    image: { ...OFFICIAL, entrypoint: ENTRYPOINT },
+  });
+  const { applications: [app] } = convert({ ...example, canStoreSecrets: false });
+  const { entrypoint = [], command: words } = valueAt(app?.file, "programs.cache") as Record<
+    string,
+    string[]
+  >;
+  return { entrypoint, command: words ?? [] };
+}
+
+const STARTS = {
+  plain: (flags: string[]) => ["redis-server", ...flags],
+  own: (flags: string[]) => ["redis-server", ...flags, "--appendonly", "yes"],
+  standby: (flags: string[]) => Object.values(withStandby(["redis-server", ...flags])).flat(),
+  script: (flags: string[]) => {
+    const script = `redis-server ${flags.slice(0, -1).join(" ")} "${
+      PASSWORD.replaceAll('"', '\\"')
+    }"\n`;
+    return Object.values(withStandby(["sh", "-c", script])).flat();
+  },
+};
+
+Deno.test(
+  "Redis keeps every write as it gains and loses its standby's append-only file",
+  NEEDS_REDIS,
+  () =>
+    inFolder(async (folder) => {
+      const steps = [
+        { event: "a new volume", start: STARTS.standby, end: "crash" },
+        { event: "a failover", start: STARTS.standby, end: "stop" },
+        { event: "the standby is removed", start: STARTS.plain, end: "stop" },
+        { event: "it returns, beside an outdated log", start: STARTS.script, end: "crash" },
+        { event: "another failover", start: STARTS.standby, end: "back up" },
+        { event: "a restore", start: STARTS.standby, end: "back up" },
+        { event: "a restore for an earlier release", start: STARTS.plain, end: "back up" },
+        { event: "a restore for a later release", start: STARTS.standby, end: "crash" },
+        { event: "the file turns the log on itself", start: STARTS.own, end: "crash" },
+        { event: "that is rolled back", start: STARTS.standby, end: "stop" },
+      ];
+      let volume = await Deno.makeTempDir({ dir: folder });
+      for (const [at, { event, start, end }] of steps.entries()) {
+        await using server = await startRedis(volume, [], start);
+        assertEquals(await server.ask("incr", "starts"), `${at + 1}`, event);
+        if (end === "back up") {
+          const program = withStandby(["redis-server", "--requirepass", PASSWORD]);
+          volume = await backUp(server, folder, {}, program);
+        }
+        if (end !== "crash") continue;
+        // The snapshot is newer than the log, but lacks the last write.
+        await server.ask("decr", "starts");
+        await server.ask("save");
+        await server.ask("incr", "starts");
+        if (start !== STARTS.own) await bash('touch -d tomorrow "$1"/*.rdb', [volume]);
+        await server.kill();
+      }
+    }),
+);
+
+Deno.test(
+  "Redis loses nothing if turning on its append-only file is interrupted",
+  NEEDS_REDIS,
+  () =>
+    inFolder(async (folder) => {
+      const original = await Deno.makeTempDir({ dir: folder });
+      for (const start of [STARTS.standby, STARTS.plain]) {
+        await using server = await startRedis(original, [], start);
+        await server.ask("incr", "starts");
+      }
+      const { entrypoint: [, , script = "", ...args] } = withStandby([]);
+      // Each of these tools counts its call, and the last call that is allowed ends the script.
+      const tools = ["cp", "ln", "mv", "rm"].map((tool) =>
+        `${tool}() { command ${tool} "$@"; [ $((calls -= 1)) -gt 0 ] || exit 9; }\n`
+      ).join("");
+      for (let calls = 1, isDone = false; !isDone; calls++) {
+        const volume = `${folder}/${calls}`;
+        await bash('cp -a "$1" "$2"', [original, volume]);
+        const command = ["bash", "-c", `calls=${calls}\n${tools}${script}`, ...args, "true"];
+        isDone = await outputOf(command, volume).then(() => true, () => false);
+        await bash('cp -a "$1" "$1-earlier"', [volume]);
+        await using retried = await startRedis(volume, [], STARTS.standby);
+        await using rolledBack = await startRedis(`${volume}-earlier`, [], STARTS.plain);
+        for (const server of [retried, rolledBack]) {
+          assertEquals(await server.ask("get", "starts"), "2", `after ${calls} steps`);
+        }
+        assert(calls < 20 && (calls > 1 || !isDone));
+      }
     }),
 );
