@@ -13,7 +13,6 @@ export const DIFFERENCES: Readonly<Record<string, string>> = {
   "no new privileges": "Setuid programs",
   "owner /": "Mode of `/`",
   "owner /new": "Mode of a missing parent of a mount",
-  "owner /new/empty": "Owner of a new volume, if the image lacks its path",
   "owner /run": "`/run`, if the image lacks it",
   "standard input": "Standard input of a daemon",
   "variables": "Added variables",

@@ -9,7 +9,7 @@
  * |--------------------------------------------|--------------------------------------------|
  * | checking that a program can run            | `may_run.ts`, `script_header.ts`           |
  * | naming the ports that are taken in images  | `taken_ports.ts`                           |
- * | naming an init that must be process 1      | `init_complaints.ts`                       |
+ * | hints in the log about process 1           | `init_complaints.ts`                       |
  * | naming scripts that were saved on Windows  | `windows_scripts.ts`                       |
  * | the files that a command appears to run    | `invoked_files.ts`                         |
  * | a program's variables, without our secrets | `environment.ts`                           |

@@ -8,6 +8,8 @@ const SECONDS = { day: 86_400, hour: 3_600, minute: 60 };
 export const TICK_MS = 10;
 /** The kernel's flag for a process that has forked without `exec`. */
 const PF_FORKNOEXEC = 0x40;
+/** SIGTERM in a mask of signals. */
+const SIGTERM_BIT = 1 << 14;
 /** Deno itself reads `/proc` only with `--allow-all`. A process may end before it is read. */
 const READ_PROC = `getconf PAGESIZE || echo 4096
 cat /proc/sys/kernel/random/boot_id || exit
@@ -31,6 +33,8 @@ export interface ProcessRow extends ProcessUsage {
   readonly isFork?: boolean;
   /** Its start, in clock ticks since boot. */
   readonly startTicks?: number;
+  /** Whether it neither handles nor ignores SIGTERM. */
+  readonly hasDefaultTerm?: boolean;
   /** The CPU time of the children that it has waited for. */
   readonly reapedCpuMs?: number;
 }
@@ -80,6 +84,7 @@ function parseProc(text: string): ProcessRow[] {
       session: field(6),
       isFork: (field(9) & PF_FORKNOEXEC) !== 0,
       startTicks: field(22),
+      hasDefaultTerm: ((field(33) | field(34)) & SIGTERM_BIT) === 0,
       identity: `${pid} ${boot} ${field(22)}`,
       residentBytes: field(24) * Number(pageBytes),
       cpuMs: (field(14) + field(15)) * TICK_MS,

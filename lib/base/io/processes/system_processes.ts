@@ -24,7 +24,7 @@ import { startCommand } from "./command_process.ts";
 import { environmentOf } from "./environment.ts";
 import { groupExit, KILL_WAIT_MS } from "./group_exit.ts";
 import { GroupRecord } from "./group_record.ts";
-import { processOneNote } from "./init_complaints.ts";
+import { killedNote, processOneNote } from "./init_complaints.ts";
 import type { InnerLaunches, Launch } from "./launch.ts";
 import { LogLines } from "./log_lines.ts";
 import { LineSplitter } from "./line_splitter.ts";
@@ -194,6 +194,8 @@ class SystemProcess implements RunningProcess {
   readonly #isIsolated: boolean;
   readonly #stopSignal: StopSignal | undefined;
   readonly #stopsTopDown: boolean;
+  readonly #isProcessOne: boolean;
+  readonly #handler: ProcessHandler;
   /** Set for a process 1, which may wait for all its children, including the exec shell. */
   readonly #dismissInner: InnerLaunches["dismiss"] | undefined;
   #dismissing: Promise<unknown> | undefined;
@@ -216,6 +218,8 @@ class SystemProcess implements RunningProcess {
     this.#forget = forget;
     this.#stopSignal = stopSignal;
     this.#stopsTopDown = isProcessOne || isolation?.image?.stopsTopDown === true;
+    this.#isProcessOne = isProcessOne;
+    this.#handler = handler;
     this.#dismissInner = isProcessOne ? inner?.dismiss : undefined;
     this.#isIsolated = isolation !== undefined;
     void input.then(() => this.#startedAt = performance.now());
@@ -256,6 +260,8 @@ class SystemProcess implements RunningProcess {
   kill(signal: "TERM" | "KILL"): void {
     // A second SIGTERM means "at once" to many programs.
     if (signal === "TERM" && this.#wasTerminated) return;
+    const isUnheeded = this.#wasTerminated && this.#killedAt === Infinity && !this.#hasLeaderEnded;
+    if (isUnheeded && this.#isProcessOne) this.#handler.errorLine(killedNote(this.#stopSignal));
     if (signal === "TERM") this.#wasTerminated = true;
     else this.#killedAt = Math.min(this.#killedAt, performance.now());
     if (signal === "TERM" && this.#stopsTopDown && !this.#hasLeaderEnded) {
@@ -271,9 +277,14 @@ class SystemProcess implements RunningProcess {
 
   #stopTopDown(): void {
     this.#dismissing = this.#dismissInner?.().catch(() => {});
-    this.#topDown = new TopDownStop(this.pid, this.#stopSignal ?? "SIGTERM");
-    this.#terminating = this.#topDown.begin().then(
-      (hasProgram) => this.#send(hasProgram ? "SIGCONT" : "SIGKILL"),
+    const topDown = new TopDownStop(this.pid, this.#stopSignal ?? "SIGTERM");
+    this.#topDown = topDown;
+    this.#terminating = topDown.begin().then(
+      async (hasProgram) => {
+        this.#send(hasProgram ? "SIGCONT" : "SIGKILL");
+        // If this fails, the kill after the timeout still ends it.
+        if (hasProgram && this.#isProcessOne) await topDown.passShell().catch(() => {});
+      },
       () => this.#signal("TERM"),
     );
   }

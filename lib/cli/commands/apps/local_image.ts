@@ -145,10 +145,12 @@ async function build(
   const masker = new Masker(Object.values(secrets));
   const writeFailure = new AbortController();
   const signal = AbortSignal.any([session.signal, writeFailure.signal]);
+  // Podman's default format has no `HEALTHCHECK` or `SHELL`. Docker ignores this variable.
+  const env = { ...secrets, BUILDAH_FORMAT: "docker" };
   const run = async (args: string[], output?: ToolStreams["output"]) => {
     using stdout = maskedPrinter(masker, context);
     using stderr = maskedPrinter(masker, context);
-    const code = await runTool(processes, { command: [builder, ...args], env: secrets }, signal, {
+    const code = await runTool(processes, { command: [builder, ...args], env }, signal, {
       output: output ?? stdout.print,
       errors: stderr.print,
     });

@@ -39,7 +39,7 @@ import type { AgentDependencies } from "./dependencies.ts";
 import { inspectImage, type Inspection, missingFromImage, resolveInImage } from "./image_files.ts";
 import { layoutOf, mountTargetsOf, type RealPaths } from "./image_mounts.ts";
 import { processOptionsOf, withImageCheck } from "./image_process.ts";
-import { chooseUser, type ImageAccounts, resolveUser } from "./image_user.ts";
+import { chooseUser, type ImageAccounts, resolveUser, writerOf } from "./image_user.ts";
 import { findInitSystems, possibleInitOf } from "./init_systems.ts";
 import { VolumeSeeds } from "./volume_seeds.ts";
 
@@ -244,6 +244,13 @@ export class AppImages {
   /** Like `seed`, for the volume with this name. */
   seedVolume(...wanted: Parameters<VolumeSeeds["seed"]>): Promise<void> {
     return this.#seeds.seed(...wanted);
+  }
+
+  /** See `writerOf`, for a program and a path in its image. Call `prepare` first. */
+  writerAt(release: ReleaseContents, program: string, path: string): ImageUser | undefined {
+    const inspected = this.#inspectedFor(release, program);
+    const owner = this.#dependencies.images.ownerOf(inspected.image, path);
+    return writerOf(inspected, entryOf(release, program).user, owner);
   }
 
   #inspectedFor(release: ReleaseContents, program?: string): InspectedImage {

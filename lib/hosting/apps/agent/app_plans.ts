@@ -211,10 +211,11 @@ export class AppPlans {
     const { application } = release;
     if (application.image === undefined || hasImageUsers(application)) return [];
     await this.images.prepare(release, signal);
-    const writes = (program: string) =>
-      volumeMountsOf(application, program).some((each) => each.name === volume && !each.isReadOnly);
-    const users = imagePrograms(application).filter(writes)
-      .flatMap((program) => this.#isolation(release, "/", {}, program)?.image?.user ?? []);
+    const users = imagePrograms(application).flatMap((program) =>
+      volumeMountsOf(application, program)
+        .filter(({ name, isReadOnly }) => name === volume && !isReadOnly)
+        .flatMap(({ path }) => this.images.writerAt(release, program, path) ?? [])
+    );
     return [...new Set(users.map(({ uid, gid }) => `${uid}:${gid}`))];
   }
 

@@ -15,6 +15,8 @@ import { HIGHEST_IMAGE_ID } from "../images/mod.ts";
 const DEFAULT_ID = 1_000;
 /** The name that we add to `/etc/passwd` or `/etc/group` for an id that the image lacks. */
 const ADDED_NAME = "muster";
+/** The `USER` of an image that starts as root. */
+const ROOT = /^(?:root|0*)(?::|$)/;
 
 /** What an image says about its users. */
 export interface ImageAccounts {
@@ -32,11 +34,12 @@ export interface ImageAccounts {
 
 /**
  * With the image's real users: a process's user, groups and `HOME`, by Docker's rules. The user is
- * `wanted`, or else the image's `USER`, or else root.
+ * `wanted`, or else the image's `USER`, or else root. An id beyond the pool becomes the pool's
+ * highest, as it does on the image's files.
  *
  * @param wanted the program's `user` in `services.json`, as `USER` or `USER:GROUP`.
  * @param further the program's `userGroups`.
- * @throws {Error} for a name that the image lacks, or an id that the pool lacks.
+ * @throws {Error} for a name that the image lacks.
  */
 export function resolveUser(
   accounts: Pick<ImageAccounts, "user" | "passwd" | "group">,
@@ -47,28 +50,22 @@ export function resolveUser(
   const { id: uid, row = [] } = lookUp(accounts.passwd, name || "0", "user");
   const [login, , , ownGroup, , ownHome] = row;
   const { id: gid } = lookUp(accounts.group, groupName || ownGroup || "0", "group");
-  if (Math.max(uid, gid) > HIGHEST_IMAGE_ID) {
-    throw new Error(
-      `it would run as ${uid}:${gid}, but ids end at ${HIGHEST_IMAGE_ID}: set "user" to another`,
-    );
-  }
   // A group that is named explicitly replaces all those that list the user.
   const listed = groupName || !login ? [] : groupsListing(accounts.group, login);
   const added = further.map((group) => lookUp(accounts.group, group, "group", "userGroups").id);
-  if (added.some((id) => id > HIGHEST_IMAGE_ID)) {
-    throw new Error(`its "userGroups" has an id above ${HIGHEST_IMAGE_ID}`);
-  }
+  const inPool = (id: number) => Math.min(id, HIGHEST_IMAGE_ID);
+  const groups = [...new Set([gid, ...listed, ...added].map(inPool))];
   return {
-    user: { uid, gid, groups: [...new Set([gid, ...listed, ...added])] },
+    user: { uid: inPool(uid), gid: inPool(gid), groups },
     home: ownHome || "/",
   };
 }
 
-/** The groups that have a user as a member, except those beyond the pool, which own no files. */
+/** The groups that have a user as a member. */
 function groupsListing(groupFile: string, login: string): number[] {
   // A row of `/etc/group` is `name:password:gid:member,member`.
   return rowsOf(groupFile).filter(([, , , members = ""]) => members.split(",").includes(login))
-    .map(([, , gid]) => Number(gid)).filter((gid) => gid <= HIGHEST_IMAGE_ID);
+    .map(([, , gid]) => Number(gid));
 }
 
 /**
@@ -82,7 +79,7 @@ export function chooseUser(
   accounts: ImageAccounts,
   wanted?: string | number,
 ): { user: ImageUser; home: string } {
-  const expectsRoot = /^(?:root|0*)(?::|$)/.test(accounts.user);
+  const expectsRoot = ROOT.test(accounts.user);
   const chosen = wanted ?? (expectsRoot ? accounts.owner : accounts.user);
   const [name = "", groupName] = String(chosen ?? DEFAULT_ID).split(":");
   const account = lookUp(accounts.passwd, name, "user");
@@ -105,6 +102,23 @@ export function chooseUser(
     ...!group.row && { group: `${ADDED_NAME}:x:${group.id}:` },
   };
   return { user, home };
+}
+
+/**
+ * With one user: who would write to a directory if the image had its real users. It is `undefined`
+ * if the process would start as root, and nothing says whom it then switches to.
+ *
+ * @param wanted the program's `user`.
+ * @param owner the id that the image gives to that directory.
+ */
+export function writerOf(
+  accounts: ImageAccounts,
+  wanted: string | number | undefined,
+  owner: number,
+): ImageUser | undefined {
+  const hinted = { ...accounts, owner: owner || accounts.owner };
+  const isKnown = wanted !== undefined || hinted.owner !== undefined || !ROOT.test(accounts.user);
+  return isKnown ? chooseUser(hinted, wanted).user : undefined;
 }
 
 function overlapsVolume({ resolved }: ImageAccounts, directory = "/"): boolean {

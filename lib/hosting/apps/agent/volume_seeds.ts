@@ -1,11 +1,23 @@
 /** Gives a new volume its first files: its `seed` directory's, or else an image's, as in Docker. */
 import { posix } from "node:path";
 import { type ImageUser, Semaphore, sleep } from "../../../base/core/mod.ts";
-import { hasImageUsers, programsOf, volumeMountsOf, type VolumeOptions } from "../config/mod.ts";
+import {
+  hasImageUsers,
+  programsOf,
+  type VolumeMount,
+  volumeMountsOf,
+  type VolumeOptions,
+} from "../config/mod.ts";
 import { SEED_ROOM_MS } from "../limits.ts";
 import type { ReleaseImage } from "../protocol/mod.ts";
 import type { ReleaseContents } from "../records.ts";
-import { changeOwner, removeMountPoints, syncFiles, type ToolSetting } from "../volumes/mod.ts";
+import {
+  changeOwner,
+  removeMountPoints,
+  syncFiles,
+  takeFromRoot,
+  type ToolSetting,
+} from "../volumes/mod.ts";
 import type { AgentDependencies } from "./dependencies.ts";
 import { copyFromImage, copyFromRelease, type ImageFiles, type Inspection } from "./image_files.ts";
 
@@ -24,6 +36,9 @@ interface SeedCopier {
   readonly image: ReleaseImage;
   copy(files: ImageFiles, directory: string): Promise<void>;
 }
+
+/** A volume as a program has it. Without `program`, it is that of hooks and commands. */
+type VolumeUse = VolumeMount & { readonly program: string | undefined };
 
 /** Seeds one application's volumes. */
 export class VolumeSeeds {
@@ -55,6 +70,13 @@ export class VolumeSeeds {
     if (volumes.disk.isSeeded(place)) return;
     await this.#images.prepare(release, signal);
     const copier = await this.#copierOf(release, image, name, options);
+    const tools = {
+      processes,
+      isIsolated: true,
+      hasImageUsers: hasImageUsers(application),
+      signal,
+    };
+    const writer = this.#userOf(release, usesOf(release, name).filter((use) => !use.isReadOnly));
     const fill = copier && (async (directory: string) => {
       if (Object.hasOwn(running?.application.volumes ?? {}, name)) {
         throw new Error(
@@ -64,19 +86,17 @@ export class VolumeSeeds {
         );
       }
       const layers = images.layersOf(copier.image, application.users);
-      const tools = {
-        processes,
-        isIsolated: true,
-        hasImageUsers: hasImageUsers(application),
-        signal,
-      };
       await this.#copy(copier, { ...tools, layers, directory });
+      if (writer) await takeFromRoot({ ...tools, directory }, writer);
       // The copy can replace only an empty directory, so the mount points of earlier sandboxes go.
       const volume = volumes.disk.directoryOf(place);
       if ((await volumes.disk.files.list(volume)).length === 0) return;
       await removeMountPoints({ ...tools, directory: volume });
     });
     await this.#seeding.run(() => volumes.seed(place, fill));
+    // It stays new and empty if there was nothing to copy.
+    if (writer === undefined || volumes.disk.isSeeded(place)) return;
+    await takeFromRoot({ ...tools, directory: volumes.disk.directoryOf(place) }, writer);
   }
 
   /** How to copy a volume's first files; `undefined` if there are none. */
@@ -91,7 +111,8 @@ export class VolumeSeeds {
     const stored = { app: release.application.name, release: release.number, files: release.files };
     const source = posix.join(await store.materialize(stored), volume.seed);
     const isEmpty = (await disk.files.list(source)).length === 0;
-    const owner = this.#seedOwnerOf(release, name);
+    // A release's files have no owners of their own.
+    const owner = this.#userOf(release, usesOf(release, name));
     if (isEmpty && owner === undefined) return undefined;
     return {
       image,
@@ -121,12 +142,10 @@ export class VolumeSeeds {
     return { image, copy: (files, directory) => copyFromImage(files, path, directory) };
   }
 
-  /**
-   * A release's files have no owners, so a seed goes to the volume's first user other than root.
-   */
-  #seedOwnerOf(release: ReleaseContents, name: string): ImageUser | undefined {
+  /** With real users: the first of a volume's users that does not start as root. */
+  #userOf(release: ReleaseContents, uses: readonly VolumeUse[]): ImageUser | undefined {
     if (!hasImageUsers(release.application)) return undefined;
-    return usesOf(release, name).map(({ program }) => this.#images.userOf(release, program))
+    return uses.map(({ program }) => this.#images.userOf(release, program))
       .find(({ uid }) => uid !== 0);
   }
 
@@ -157,13 +176,10 @@ export class VolumeSeeds {
 }
 
 /** The processes that mount a volume, and where, in the order of their first start. */
-function usesOf(
-  release: ReleaseContents,
-  volume: string,
-): { program: string | undefined; path: string }[] {
+function usesOf(release: ReleaseContents, volume: string): VolumeUse[] {
   return startOrderOf(release).flatMap((program) => {
     const mount = volumeMountsOf(release.application, program).find(({ name }) => name === volume);
-    return mount === undefined ? [] : { program, path: mount.path };
+    return mount === undefined ? [] : { ...mount, program };
   });
 }
 

@@ -62,6 +62,7 @@ export {
   removeMountPoints,
   runTool,
   syncFiles,
+  takeFromRoot,
   type ToolSetting,
   type ToolStreams,
 } from "./tools.ts";

@@ -154,6 +154,14 @@ export function changeOwner(
   return run(setting, ["chown", "-hR", `+${uid}:+${gid}`, "."], {});
 }
 
+/** Gives a directory, but not its files, to a user of an image if it is root's. */
+export function takeFromRoot(
+  setting: ToolSetting,
+  { uid, gid }: Pick<ImageUser, "uid" | "gid">,
+): Promise<void> {
+  return run(setting, ["chown", "--from=0:0", `+${uid}:+${gid}`, "."], {});
+}
+
 /** Hard-links files into the directory `target`. A symbolic link is not followed. */
 export function linkFiles(
   setting: ToolSetting,

@@ -94,6 +94,29 @@ for (const { kind, image, hasImageUsers } of KINDS) {
     }
   });
 
+  await test(`a shell that would drop SIGTERM as process 1 passes it on: ${kind}`, async (node) => {
+    const server = `trap 'sleep 0.3; echo saved; exit' TERM; echo up; ${IDLE}`;
+    const start = { env: { SCRIPT: 'sh -c "$SERVER"; echo next', SERVER: server } };
+    await using worker = node.spawn('eval "$SCRIPT"', { ...options, start });
+    await worker.printed("up");
+    worker.process.kill("TERM");
+    await worker.printed("saved");
+    await worker.ended;
+    assertEquals(worker.lines, ["up", "saved"]);
+  });
+
+  await test(`the log says why a process 1 had to be killed: ${kind}`, async (node) => {
+    const worker = node.spawn("echo up; exec sleep 600", options);
+    await worker.printed("up");
+    worker.process.kill("TERM");
+    worker.process.kill("KILL");
+    await worker.ended;
+    assertMatch(
+      worker.lines.join(),
+      /^up,muster: process 1 did not exit after SIGTERM.*"processOne"/,
+    );
+  });
+
   await test(`a pause and a lease hold for the daemons of process 1: ${kind}`, async (node) => {
     const { worker, fence, renew } = await startWriter(node, options);
     const written = () => Deno.statSync("volume/log").size;

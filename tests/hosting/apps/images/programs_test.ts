@@ -164,9 +164,11 @@ Deno.test("with the image's users, USER and groups are resolved as in Docker", (
   // The result is `UID:GID GROUPS HOME`.
   const cases = [
     { user: "", expected: "0:0 0,10 /root" },
-    { user: "db", expected: "70:71 71,50 /db" },
-    { user: "70", expected: "70:71 71,50 /db" },
+    { user: "db", expected: "70:71 71,50,65535 /db" },
+    { user: "70", expected: "70:71 71,50,65535 /db" },
     { user: "db:staff", expected: "70:50 50 /db" },
+    { user: "big", expected: "65535:1 1 /" },
+    { user: "65536:big", expected: "65535:65535 65535 /" },
     { user: "5", expected: "5:0 0 /" },
     { user: "5:6", expected: "5:6 6 /" },
     { user: "db", wanted: 0, expected: "0:0 0,10 /root" },
@@ -178,7 +180,4 @@ Deno.test("with the image's users, USER and groups are resolved as in Docker", (
   assertThrows(() => resolveUser({ ...files, user: "www" }), Error, 'no user "www"');
   const inVideo = () => resolveUser({ ...files, user: "db" }, undefined, ["video"]);
   assertThrows(inVideo, Error, 'no group "video": set "userGroups"');
-  for (const user of ["big", "db:big", "65536"]) {
-    assertThrows(() => resolveUser({ ...files, user }), Error, "ids end at 65535");
-  }
 });

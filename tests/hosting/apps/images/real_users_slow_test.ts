@@ -105,7 +105,7 @@ Deno.test("an image runs with its real users", {
         "/data/made 644 70:71",
         "/data/migrated 644 70:50",
         "/empty 700 33:50",
-        "/fresh 755 0:0",
+        "/fresh 755 33:33",
       ]);
       const onHost = Deno.statSync(`${host.folder}/data/volumes/shop/data/data/key`);
       assertEquals(onHost.uid, pool.hostId(33));
@@ -136,11 +136,18 @@ Deno.test("an image runs with its real users", {
       await host.deploy("wiki", {
         image: writeImage(host, "wiki", FILES, { ...config, User: "33", WorkingDir: "/new" }),
         users: "image",
-        volumes: { pages: { path: "/pages", seed: "pages" }, media: { path: "/data", source } },
+        volumes: {
+          pages: { path: "/pages", seed: "pages" },
+          media: { path: "/data", source },
+          files: { path: "/files" },
+          options: { path: "/opt" },
+        },
         programs: { web: daemon() },
       });
       const owners = await host.shell("wiki", "echo $(stat -c %u:%g /pages /pages/home /data .)");
       assertEquals(owners, "33:33 33:33 0:0 0:0\n");
+      const upload = "touch /files/a /opt/a && stat -c %u /opt/init";
+      assertEquals(await host.shell("wiki", upload), "0\n", "it can write to a volume of root's");
     });
 
     await t.step("with one user, only an init system is process 1", async () => {
@@ -192,10 +199,11 @@ Deno.test("an image runs with its real users", {
       },
     );
 
-    await t.step("an id that the pool lacks fails the deploy", async () => {
-      const image = writeImage(host, "big", [{ path: "app/", uid: 100_000 }], config);
-      const big = { image, users: "image", programs: { web: daemon() } };
-      await assertRejects(() => host.deploy("big", big), Error, '"/app" belongs to 100000:0');
+    await t.step("a user whose id the pool lacks still owns its files", async () => {
+      const own = { path: "app/", uid: 100_000, mode: 0o700 };
+      const image = writeImage(host, "big", [...FILES, own], { ...config, User: "100000" });
+      await host.deploy("big", { image, users: "image", programs: { web: daemon() } });
+      assertEquals(await host.shell("big", "touch /app/file; id -u"), "65535\n");
     });
 
     await t.step("an undeploy deletes the layers, and leaves those of one user", async () => {

@@ -326,7 +326,8 @@ async function withoutRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
     Deno.writeTextFileSync(podman, script, { mode: 0o755 });
     Deno.writeFileSync(`${host.folder}/shop/base.tar`, BASE);
     host.write("shop/.musterignore", "base.tar");
-    host.write("shop/Dockerfile", "FROM scratch\nADD base.tar /\nCOPY index.html .en* /www/\n");
+    const copy = "FROM scratch\nADD base.tar /\nCOPY index.html .en* /www/\n";
+    host.write("shop/Dockerfile", `${copy}HEALTHCHECK CMD true\n`);
     await shop.assertRefused(
       { dockerfile: "Dockerfile" },
       /index.html.*build exited with status/s,
@@ -356,6 +357,7 @@ async function withoutRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
     await shop.deploy({ dockerfile: "Dockerfile" }, "--builder", podman);
     Deno.writeTextFileSync(podman, script);
     assertEquals(await page(), "built");
+    assertMatch(await shop.sh(`${podman} inspect localhost/muster:shop`), /"CMD-SHELL",\s+"true"/);
   });
 
   await t.step("a build gets its context, its target and its arguments", async () => {
@@ -385,7 +387,7 @@ async function withoutRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
   await t.step("only the missing layers of an archive are uploaded", async () => {
     host.write("shop/index.html", "saved");
     await shop.sh(
-      `${podman} build -t localhost/shop shop; ${podman} save localhost/shop | gzip -1 >shop/shop.tgz`,
+      `${podman} build --format docker -t localhost/shop shop; ${podman} save localhost/shop | gzip -1 >shop/shop.tgz`,
     );
     const { upload } = JSON.parse(await shop.deploy({ archive: "shop.tgz" }, "--json"));
     assert(upload.bytes < 20_000, `${upload.bytes} bytes`);

@@ -69,6 +69,7 @@ Deno.test(
         { path: "closed/", mode: 0o500, uid: 999, gid: 998 },
         { path: "closed/.wh..wh..opq" },
         { path: "closed/su", mode: 0o6110, uid: 33, gid: 65_535, contents: "su" },
+        { path: "high", uid: 3_000_000, gid: 65_536 },
         { path: "closed/twin", kind: "hardlink", link: "closed/su" },
         { path: "link", link: "closed/su", uid: 7, gid: 8 },
         { path: "shared/", mode: 0o3770, uid: 1, gid: 50 },
@@ -84,6 +85,7 @@ Deno.test(
         "./closed d 500 999:998",
         "./closed/su f 6110 33:65535",
         "./closed/twin f 6110 33:65535",
+        "./high f 644 65535:65535",
         "./link l 777 7:8",
         "./shared d 3770 1:50",
         "./shared/gone c 600 0:0",
@@ -93,13 +95,6 @@ Deno.test(
         "# file: closed user.overlay.opaque=y",
       ]);
       assertEquals(Deno.statSync(`${top}/layers/one/closed`).uid, pool.hostId(999));
-
-      for (const owner of [{ uid: 65_536 }, { gid: 3_000_000 }]) {
-        const blob = layer([{ path: "srv/app", ...owner }]);
-        const unpacking = () => unpack("two", blob, { hasImageUsers: true });
-        await assertRejects(unpacking, Error, '"/srv/app" belongs to');
-      }
-      assertEquals(namesIn(`${top}/layers`), ["one"]);
     }),
 );
 

@@ -13,6 +13,7 @@ import { NEEDS_USER_POOL, NOBODY, UserPool } from "../../../support/user_pool.ts
 import { Host } from "../host.ts";
 import { giveOwnTun, NEEDS_OWN_TUN } from "./own_tun.ts";
 
+const Cmd = ["sh", "-c", "trap exit TERM; sleep 999 & wait"];
 const IMAGE = ociArchive({
   layers: [
     busyboxLayer(),
@@ -22,7 +23,7 @@ const IMAGE = ociArchive({
       { path: "data/private/tables/", uid: 33 },
     ]),
   ],
-  config: { Volumes: { "/data": {} }, Cmd: ["sh", "-c", "trap exit TERM; sleep 999 & wait"] },
+  config: { Volumes: { "/data": {} }, Cmd },
 });
 /** Leaves nothing that the node's user could read, not even the top directory. */
 const MAKE_FILES = `cd /data; mkdir -p db/deep spool; head -c 3000000 /dev/urandom >db/deep/rows
@@ -48,9 +49,9 @@ Deno.test("a volume with several owners is handled like any other", {
     await host.start("--isolate", "--user-pool", adaPool.path);
     const ada = `${host.folder}/data/volumes`;
     const grace = `${host.folder}/grace/volumes`;
-    const deploy = (app: string, file: object) => {
+    const deploy = (app: string, file: object, image = IMAGE) => {
       host.write(`${app}/image.tar`, "");
-      Deno.writeFileSync(`${host.folder}/${app}/image.tar`, IMAGE);
+      Deno.writeFileSync(`${host.folder}/${app}/image.tar`, image);
       return host.deploy(app, file);
     };
     const ownerOf = (path: string) => Deno.lstatSync(path).uid;
@@ -68,6 +69,17 @@ Deno.test("a volume with several owners is handled like any other", {
       const owners = await host.shell("shop", "cd /data; stat -c '%u:%g %a' . old");
       assertMatch(owners, /^33:33 7\d\d\n33:33 4750\n$/);
       await assertRejects(() => host.muster("rollback shop"), Error, "--users one");
+    });
+
+    await t.step("a conversion does not guess whom root will switch to", async () => {
+      await deploy(
+        "wiki",
+        fileWith("one"),
+        ociArchive({ layers: [busyboxLayer()], config: { Cmd } }),
+      );
+      const convert = () => host.muster("volume convert wiki/data --users image --yes");
+      await assertRejects(convert, Error, "--owner UID:GID");
+      await host.muster("undeploy wiki --purge --yes");
     });
 
     await t.step("it is measured, although the node cannot read it", async () => {

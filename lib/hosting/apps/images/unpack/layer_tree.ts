@@ -215,6 +215,6 @@ function decoded(path: string): string {
 }
 
 /** The error for an entry that cannot be unpacked. `why` continues its path. */
-export function refusal(path: string, why: string): Error {
+function refusal(path: string, why: string): Error {
   return new Error(`${JSON.stringify(decoded(path).slice(0, LAYER_ERROR_CHARACTERS))} ${why}`);
 }

@@ -1,6 +1,5 @@
 /** Decides the owners and modes with which a layer's entries reach the disk. */
 import { HIGHEST_IMAGE_ID } from "../limits.ts";
-import { refusal } from "./layer_tree.ts";
 import type { WrittenHeader } from "./tar_writer.ts";
 
 /**
@@ -13,13 +12,8 @@ export function forOneUser(header: WrittenHeader): WrittenHeader {
   return { ...header, mode, uid: 0, gid: 0 };
 }
 
-/** Keeps the owner, group and mode. Throws for an id too high to be mapped to one on the host. */
+/** Keeps the owner, group and mode. An id that the host cannot map becomes the highest that it can. */
 export function forImageUsers(header: WrittenHeader): WrittenHeader {
-  const { path, uid, gid } = header;
-  if (Math.max(uid, gid) <= HIGHEST_IMAGE_ID) return header;
-  throw refusal(
-    path.slice(1),
-    `belongs to ${uid}:${gid}, but ids end at ${HIGHEST_IMAGE_ID}: change its owner in the ` +
-      'image, or set "users": "one"',
-  );
+  const { uid, gid } = header;
+  return { ...header, uid: Math.min(uid, HIGHEST_IMAGE_ID), gid: Math.min(gid, HIGHEST_IMAGE_ID) };
 }

@@ -108,7 +108,11 @@ async function planOn(
   const why = guessed.length > 1
     ? `its programs have the users ${guessed.join(" and ")}`
     : `no image on ${holder.name} says whose its files are`;
-  throw refusal(app, name, `${why}: choose their owner with --owner UID:GID`);
+  throw refusal(
+    app,
+    name,
+    `${why}: choose their owner with --owner UID:GID, which is 0:0 for root`,
+  );
 }
 
 /** The record of a volume whose conversion begins. No program starts on it from then on. */
