@@ -23,6 +23,8 @@ export interface ChosenGroup extends Group {
   readonly hasImageUsers: boolean;
   /** The services for which the image's `HEALTHCHECK` counts. */
   readonly imageChecks: ReadonlySet<Draft>;
+  /** The services that are process 1 although they have one user. */
+  readonly processOnes: ReadonlySet<Draft>;
 }
 
 /** Makes a group's choices. */
@@ -39,7 +41,24 @@ export function withChoices(group: Group, stack: Stack): ChosenGroup {
   );
   noteChangedUsers(group, hasImageUsers, stored, stack);
   if (written === undefined && stored?.hasImageUsers === false) noteLeftVolumes(group, stack);
-  return { ...group, hasImageUsers, imageChecks: new Set(imageChecks) };
+  const processOnes = new Set(
+    group.drafts.filter((draft) => !hasImageUsers && isProcessOne(draft, group, stored, stack)),
+  );
+  return { ...group, hasImageUsers, imageChecks: new Set(imageChecks), processOnes };
+}
+
+/** As in Docker, a service is process 1 unless it has `init`. One that runs keeps what it has. */
+function isProcessOne(
+  { service }: Draft,
+  group: Group,
+  stored: StoredChoices | undefined,
+  { liveFiles = {}, undeployed = [] }: Stack,
+): boolean {
+  if (service.hasInit) return false;
+  const file = fieldOf(liveFiles, group.name);
+  if (file === undefined) return stored === undefined || undeployed.includes(group.name);
+  const live = fieldOf(objectOf(file["programs"]), service.name);
+  return live === undefined || objectOf(live)["processOne"] === true;
 }
 
 /** An application has one `users`, so a service that comes from another may get the other kind. */

@@ -39,6 +39,7 @@ export function programOf(draft: Draft, group: ChosenGroup, values: SecretValues
       ?.map(({ name, path, isReadOnly }) => `${name}:${path}${isReadOnly ? ":ro" : ""}`),
     cwd: service.workingDir || undefined,
     ...group.hasImageUsers ? realUserFields(service) : oneUserFields(draft),
+    ...group.processOnes.has(draft) && { processOne: true },
     hostname: hostnameOf(service, group),
     setPort: false,
     mounts: Object.fromEntries(mounts),
@@ -109,8 +110,7 @@ function realUserFields({ user, groupAdd, hasInit }: Service): JsonObject {
 }
 
 function oneUserFields(draft: Draft): JsonObject {
-  const { groupAdd, hasInit, configs, secrets, report } = draft.service;
-  if (hasInit) report("ignored", "init", "Muster's own init starts it");
+  const { groupAdd, configs, secrets, report } = draft.service;
   if (groupAdd.length > 0) report("ignored", "group_add", "its one user owns every file");
   if ([...configs, ...secrets].some(({ access }) => isSet(access))) {
     report("fact", "mode", "its one user can only read each secret and inline config");

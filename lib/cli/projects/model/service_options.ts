@@ -81,6 +81,7 @@ const PROGRAM_OPTIONS = [
   "maxMemory",
   "minHealthyMs",
   "on",
+  "processOne",
   "replace",
   "replicas",
   "singleton",
@@ -110,7 +111,7 @@ export const SECRET_NAME: RegExp = /^[A-Za-z_]\w{0,127}$/;
 
 /** The options, also inside `http`, `standby` and `tcp`, that take a number or a boolean. */
 const NOT_A_STRING =
-  /^(compress|forward|ignoreAccessRules|imageHealthcheck|listen|once|port|proxyProtocol|replicas|replicated|singleton|standby|workers|\w+Ms)$/;
+  /^(compress|forward|ignoreAccessRules|imageHealthcheck|listen|once|port|processOne|proxyProtocol|replicas|replicated|singleton|standby|workers|\w+Ms)$/;
 /** `[[BIND:]PORT:]LISTEN`. */
 const PUBLISHED = /^(?:(?:([\d.]+):)?(\d+):)?(\d+)$/;
 

@@ -40,6 +40,24 @@ testRows([
     noted: /^Note: a, b \(user\): it will run as one user.* on grace\. Run muster machine.*$/,
   },
   {
+    name: "a new service with one user is process 1 too, unless it asks for an init",
+    services: { api: { init: true }, own: {}, web: {} },
+    options: { own: { processOne: "false" } },
+    hosts: [GRACE],
+    fields: { "api.processOne": undefined, "own.processOne": false, "web.processOne": true },
+  },
+  {
+    name: "a running service with one user stays process 1, or stays below an init",
+    services: { api: {}, own: {}, web: {} },
+    options: { own: { processOne: true } },
+    liveFiles: {
+      "shop-api": { programs: { api: {} } },
+      "shop-own": { programs: { own: {} } },
+      "shop-web": { programs: { web: { processOne: true } } },
+    },
+    fields: { "api.processOne": undefined, "own.processOne": true, "web.processOne": true },
+  },
+  {
     name: "a network file system keeps one user",
     services: { web: MEDIA },
     options: { web: { volumes: { media: { source: "/mnt/a" } } } },
@@ -150,7 +168,7 @@ testRows([
       "web.hostname": undefined,
       "web.mounts./start.mode": undefined,
     },
-    noted: /Ignored: group_add, init.*\(mode\).*ordinary user/s,
+    noted: /Ignored: group_add.*\(mode\).*ordinary user/s,
   },
   {
     name: "a host name that Linux cannot have is reported",

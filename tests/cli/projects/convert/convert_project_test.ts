@@ -451,7 +451,7 @@ Deno.test("the report merges equal findings, ends with the refusals, and escapes
     services: { a: { "\x1b": 1, cpus: 1, init: true }, b: { cpus: 2, shm_size: "1" } },
   });
   assertEquals(reportLines(findings), [
-    "Ignored: init, shm_size",
+    "Ignored: shm_size",
     "a, b (cpus): this limit is not enforced",
     "Refused: a (\\x1b): Muster does not know this setting: remove it",
   ]);
