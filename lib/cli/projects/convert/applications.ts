@@ -4,6 +4,7 @@
  */
 import { type JsonObject, messageOf } from "../../../base/core/mod.ts";
 import { foreignSyntaxFaults, readApplication } from "../../../hosting/apps/config/mod.ts";
+import { noteSaving } from "./append_only.ts";
 import type { ChosenGroup } from "./choices.ts";
 import type { ConvertedApplication } from "./conversion.ts";
 import type { Draft } from "./drafts.ts";
@@ -11,7 +12,6 @@ import { type Group, isPinned, nestedIn } from "./groups.ts";
 import { nestedVolumesEnv } from "./nested_volumes.ts";
 import { namesOf, networkOf } from "./networks.ts";
 import { type Program, programOf } from "./programs.ts";
-import { noteSaving } from "./redis.ts";
 import { type Secrets, SecretValues } from "./secret_values.ts";
 import type { Stack } from "./stack.ts";
 import { sortedEntries, withoutEmpty } from "./values.ts";

@@ -5,6 +5,7 @@
 import { isWithin } from "../../../base/core/mod.ts";
 import { withoutRepeats } from "../model/mod.ts";
 import type { ComposeProject } from "../read/mod.ts";
+import { appendOnlyIn } from "./append_only.ts";
 import { checkAccessRules } from "./access_rules.ts";
 import { addressesOf, checkAddresses } from "./addresses.ts";
 import { applicationOf } from "./applications.ts";
@@ -14,7 +15,6 @@ import { dataStoreOf } from "./data_stores.ts";
 import { dependenciesOf, deployOrder } from "./deploy_order.ts";
 import { type Draft, draftServices } from "./drafts.ts";
 import { type Group, groupServices, volumesFor } from "./groups.ts";
-import { appendOnlyIn } from "./redis.ts";
 import { knownImageOf, serverNameOf, serverOf } from "./servers.ts";
 import { stackOf } from "./stack.ts";
 

@@ -20,7 +20,8 @@
  * | writing its programs                       | `programs.ts`, `supervision.ts`           |
  * | the server of a `replicated` service       | `servers.ts`, `server_files.ts`           |
  * | recognizing databases for backups          | `database_backups.ts`                     |
- * | how Redis saves its data                   | `redis.ts`, `append_only.sh`              |
+ * | how Redis saves its data                   | `redis.ts`                                |
+ * | its append-only file, for a standby        | `append_only.ts`, `append_only.sh`        |
  * | each volume's `backup`                     | `volume_backups.ts`                       |
  * | names, small helpers, and bounds           | `values.ts`, `limits.ts`                  |
  *

@@ -4,12 +4,12 @@
  */
 import { isWithin, type JsonObject, STOP_SIGNALS } from "../../../base/core/mod.ts";
 import { isSet, optionLine } from "../model/mod.ts";
+import { appendOnlyIn } from "./append_only.ts";
 import type { ChosenGroup } from "./choices.ts";
 import type { Draft } from "./drafts.ts";
 import type { Group } from "./groups.ts";
 import { LONGEST_MS } from "./limits.ts";
 import type { Mount } from "./mounted_files.ts";
-import { appendOnlyIn } from "./redis.ts";
 import type { SecretValues } from "./secret_values.ts";
 import { dependsOn, type Service } from "./stack.ts";
 import { memoryLimitOf, portFields, supervisedFields } from "./supervision.ts";

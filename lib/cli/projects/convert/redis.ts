@@ -1,19 +1,15 @@
 /**
- * Finds out how a Redis-compatible server saves its data. By default it writes a snapshot as seldom
- * as once an hour, which is all that a standby would have. So with a standby it gets an append-only
- * file, unless its settings say how to save.
+ * Finds out how a Redis-compatible server saves its data, and how it could start with an
+ * append-only file.
  */
 import { posix } from "node:path";
 import { isWithin } from "../../../base/core/mod.ts";
-import { APPEND_ONLY_STEPS } from "../../../hosting/apps/protocol/mod.ts";
 import { objectOf, stringsOf } from "../model/mod.ts";
 import script from "./append_only.sh" with { type: "text" };
 import { dataStoreNamed, dataStoreOf, REDIS } from "./data_stores.ts";
-import type { Draft } from "./drafts.ts";
-import type { Group } from "./groups.ts";
 import type { SettingText } from "./mentions.ts";
-import { ownWordsOf, type Service, type Stack } from "./stack.ts";
-import { fieldOf } from "./values.ts";
+import { ownWordsOf, type Service } from "./stack.ts";
+import type { VolumeUse } from "./storage.ts";
 
 /** The words that start a server with an append-only file. Editing a comment restarts nothing. */
 const WRAPPER = ["sh", "-ec", script.replace(/^ *(#.*)?\n/gm, ""), "append-only"];
@@ -76,7 +72,7 @@ export function withConfiguration(
 export function snapshotsOf(
   service: Service,
   texts: readonly SettingText[],
-  volumes: Draft["volumes"],
+  volumes: readonly VolumeUse[],
 ): Snapshots | undefined {
   const { image, config, environment } = service;
   const own = ownWordsOf(service);
@@ -112,31 +108,4 @@ function appendOnlyStart(service: Service, directory: string): AppendOnlyStart |
   }
   const extended = text.replace(LAST_COMMAND, "exec $1 $$MUSTER_REDIS_FLAGS");
   return { ...start, command: command.with(-1, extended) };
-}
-
-/** How a service starts in its group, if it gets an append-only file there. */
-export function appendOnlyIn({ snapshots }: Draft, group: Group): AppendOnlyStart | undefined {
-  return hasStandby(group) ? snapshots?.appendOnly : undefined;
-}
-
-/** Notes a running server that gains an append-only file, and one that needs but cannot get it. */
-export function noteSaving({ service, snapshots }: Draft, group: Group, stack: Stack): void {
-  if (snapshots === undefined || snapshots.isChosen || !hasStandby(group)) return;
-  if (snapshots.appendOnly !== undefined) {
-    const programs = objectOf(fieldOf(stack.liveFiles ?? {}, group.name)?.["programs"]);
-    const live = fieldOf(programs, service.name);
-    const text = "it gets an append-only file for its standby, and keeps its data";
-    if (live !== undefined && !turnsOnAppendOnly(live)) service.report("note", "volumes", text);
-    return;
-  }
-  const remedy = service.image.includes("dragonfly")
-    ? "--snapshot_cron sets how often it saves"
-    : "unless it has an append-only file or is only a cache, add --appendonly yes to its " +
-      `command. If it has data, first ${APPEND_ONLY_STEPS}, or it starts empty`;
-  const loss = "so a failover loses every write since its last save";
-  service.report("note", "volumes", `it keeps its data in memory, ${loss}: ${remedy}`);
-}
-
-function hasStandby({ drafts }: Group): boolean {
-  return drafts.some(({ service }) => service.options.applicationFields.standby);
 }
