@@ -4,28 +4,10 @@ import { connect } from "../../lib/mod.ts";
 import { Child, MAIN } from "../support/child.ts";
 import { freePort } from "../support/free_ports.ts";
 import { inFolder } from "../support/in_folder.ts";
+import { answerToNobody, NEEDS_ROOT } from "../support/other_user.ts";
 import { ProcessCluster } from "../support/process_cluster.ts";
 
-const AS_NOBODY = { uid: 65_534, gid: 65_534, cwd: "/" };
-const NEEDS_ROOT = { ignore: !canChangeUser() };
 const REFUSED = "admits only its own user and root";
-const REQUEST = '{"type":"hello","protocol":1,"role":"client"}\n';
-
-function canChangeUser(): boolean {
-  try {
-    return Deno.uid() === 0 && new Deno.Command("true", AS_NOBODY).outputSync().success;
-  } catch {
-    return false;
-  }
-}
-
-/** The first line that `nobody` gets for a request. */
-async function answerToNobody(address: string, request = REQUEST): Promise<string> {
-  const script = 'exec 3<>"/dev/tcp/${1/://}" && printf %s "$2" >&3 && head -n 1 <&3';
-  const args = ["-c", script, "bash", address, request];
-  const { stdout } = await new Deno.Command("bash", { args, ...AS_NOBODY }).output();
-  return new TextDecoder().decode(stdout);
-}
 
 function pageRequest(address: string): string {
   return `GET / HTTP/1.1\r\nhost: ${address}\r\n\r\n`;

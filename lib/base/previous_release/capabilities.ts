@@ -39,3 +39,11 @@ export function unstatedVersion(capabilities: unknown): number | undefined {
   // Only members have a use for this one, and the JavaScript library listed it as they did.
   return capabilities.includes("program-leases") ? 0 : undefined;
 }
+
+/**
+ * Whether a member's release can keep other users out. Members of 0.8.0 cannot, and are admitted
+ * until the cluster's version has risen.
+ */
+export function knowsOwnUser(version: unknown): boolean {
+  return typeof version === "number" && version >= 9;
+}

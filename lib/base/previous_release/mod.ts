@@ -6,7 +6,12 @@
  * @module
  */
 export { BACKUP_JOBS_REVISION, hasUnverifiedTags } from "./backup_jobs.ts";
-export { ANNOUNCED_CAPABILITIES, ANNOUNCED_TAG, unstatedVersion } from "./capabilities.ts";
+export {
+  ANNOUNCED_CAPABILITIES,
+  ANNOUNCED_TAG,
+  knowsOwnUser,
+  unstatedVersion,
+} from "./capabilities.ts";
 export { ACCEPTS_NEEDS_RESTART, KNOWS_CHOICES, withVersionMarks } from "./deploys.ts";
-export { ISOLATES_BY_DEFAULT, knowsOwnUser } from "./safe_defaults.ts";
+export { ISOLATES_BY_DEFAULT } from "./isolation.ts";
 export { ASK_AGAIN_IF_ISOLATED } from "./secret_values.ts";

@@ -8,6 +8,7 @@ import { dial, ECHO_COMMAND, exchange } from "../../../support/echo_server.ts";
 import { ETCD_VERSION, EtcdServer, WHY_NO_ETCD } from "../../../support/etcd_server.ts";
 import { freePort } from "../../../support/free_ports.ts";
 import { inFolder } from "../../../support/in_folder.ts";
+import { answerToNobody, NEEDS_ROOT } from "../../../support/other_user.ts";
 import { ProcessCluster, type ProcessNode, runProgram } from "../../../support/process_cluster.ts";
 
 /** Other systems have only one loopback address. */
@@ -135,9 +136,11 @@ Deno.test(
         const [idle, text] = [await dial("127.0.0.1", local), "0123456789".repeat(300_000)];
         assert(await exchange(await dial("127.0.0.1", local), text) === `${text}@${ADA}`);
         await pair.muster(`tunnel db/echo ${local}`, "the port is in use");
+        if (!NEEDS_ROOT.ignore) assertEquals(await answerToNobody(`127.0.0.1:${local}`), "");
         tunnel.signal("SIGINT");
         assertEquals(await Array.fromAsync(idle.readable), []);
-        assertEquals((await tunnel.done).code, 0);
+        const { code, err } = await tunnel.done;
+        assertEquals([code, err.includes("Refused another user")], [0, !NEEDS_ROOT.ignore]);
         const admin = pair.token;
         pair.token = await pair.newToken("--role operator");
         await pair.muster("tunnel db/echo 0", "does not let you deploy db").finally(() =>
