@@ -13,7 +13,7 @@ export const FAILED_RUN_PAUSE_MS = 300_000;
 /** Runs in a row, if deploys keep changing the applications whose parts they then miss. */
 export const RUN_ATTEMPTS = 3;
 /** Milliseconds for which a run waits for a deploy that moves a database: half an interval. */
-export const PAUSE_WAIT_MS = 1_800_000;
+export const DATABASE_MOVE_WAIT_MS = 1_800_000;
 /** Milliseconds of a drain for which scheduled runs wait: `machine reboot` gives a boot 15 min. */
 export const DRAIN_WAIT_MS = 1_200_000;
 /** Milliseconds that they wait after it: programs start, and the next host's drain begins. */

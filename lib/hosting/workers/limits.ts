@@ -6,7 +6,7 @@ export const PROGRAMS = 64;
 export const STANDING_ORDERS = 1_024;
 /** Bytes of the file with those, each of which has a name three times. */
 export const STANDING_ORDERS_BYTES = 4 * 1_024 * 1_024;
-/** Milliseconds for which a member that does not answer delays the programs of one that returns. */
+/** Milliseconds that a returning member waits for another's orders: short, as its programs wait. */
 export const ORDER_EXCHANGE_MS = 2_000;
 /** Replicas of one program. The release table lists the member of each. */
 export const REPLICAS = 64;

@@ -1,6 +1,6 @@
 import { ClusterError, sleep } from "../../../base/core/mod.ts";
 import { type BackupRecord, scheduleOf } from "../backups_table.ts";
-import { KEPT_ANCESTORS, PAUSE_WAIT_MS, REPORTED_PARTS, RUN_ATTEMPTS } from "../limits.ts";
+import { DATABASE_MOVE_WAIT_MS, KEPT_ANCESTORS, REPORTED_PARTS, RUN_ATTEMPTS } from "../limits.ts";
 import type { RunReport, TaskResults } from "../protocol/mod.ts";
 import {
   historyOf,
@@ -93,7 +93,7 @@ async function awaitDatabaseMoves({ apps }: BackupsDependencies, task: Task): Pr
   const isCalm = () => apps.records.values().every(({ pause }) => !pause || pause.restore);
   if (isCalm()) return;
   task.tell("waiting for a deploy that moves a database");
-  await (await apps.onMaster()).driver.until(isCalm, PAUSE_WAIT_MS, task.signal);
+  await (await apps.onMaster()).driver.until(isCalm, DATABASE_MOVE_WAIT_MS, task.signal);
 }
 
 /**

@@ -114,6 +114,7 @@ Deno.test("a forgotten holder is given up only if its host does not answer", asy
     "--data",
     "/data1",
     "--deploys",
+    "--isolate=false",
   ]);
   assertRun(await world.machines.until(returning.done), 4, "removed");
   assertEquals([world.running, typeof volume.movedAt], ["2:v1", "number"]);
