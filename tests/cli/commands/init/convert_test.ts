@@ -286,3 +286,10 @@ Deno.test("a forwarder's options choose those of its queues", () => {
     assertEquals(notes.at(-1)?.why.split("create QUEUE ")[1], advice);
   }
 });
+
+Deno.test("a UBBCONFIG that makes clients log in is run in a secured cluster", () =>
+  inFolder(async (directory) => {
+    const input = "*RESOURCES\nSECURITY ACL\n*SERVERS\nbank SRVID=1";
+    const { out } = await run(["init", "--from", "-", directory], { input });
+    assertStringIncludes(out, "Run it:  muster --makeMasterOnError --secure --services");
+  }));
