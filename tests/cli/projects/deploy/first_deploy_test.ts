@@ -18,7 +18,7 @@ const DB = {
 const EDITOR = {
   restart: "always",
   environment: { DB_HOST: "db", DB_PORT: "5432", REDIS_HOST: "redis" },
-  volumes: [volume("files", "/home/node/files")],
+  volumes: [volume("files", "/app/files")],
   depends_on: { db: HEALTHY, redis: HEALTHY },
 };
 
