@@ -122,7 +122,7 @@ export const NODE_FLAGS: readonly Flag[] = [
   ...SECURITY_FLAGS,
   {
     name: "insecure",
-    summary: "let an unsecured node listen beyond loopback, or with --deploys admit other users",
+    summary: "let an unsecured node admit other machines and users",
   },
   { name: "version", summary: "print the version" },
 ];

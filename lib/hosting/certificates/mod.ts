@@ -31,7 +31,7 @@ export type { ExportedCertificates } from "./certificate_store.ts";
 export { CERTIFICATE_TABLE } from "./certificate_table.ts";
 export * from "./certificates.ts";
 export { CERTS_REQUEST_MS } from "./limits.ts";
-export { CERTIFICATE_OBSTACLES } from "./obstacles.ts";
+export { CERTIFICATE_OBSTACLES, type CertificateObstacle } from "./obstacles.ts";
 export { CERTS_SERVICE, type CertsRequest } from "./requests.ts";
 export type {
   AppCertificates,

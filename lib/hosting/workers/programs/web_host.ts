@@ -1,14 +1,13 @@
 import { parseAddress, type Processes } from "../../../base/core/mod.ts";
 import type { HostNode } from "../../../base/part/mod.ts";
 import type { HttpOptions, Maintenance, MemberFacts, Move, WebProxy } from "../../web/mod.ts";
-import type { WorkerPorts } from "./worker_ports.ts";
 
 /** The IO that web programs need. */
 export interface WebPorts {
   /** The node's proxy. */
   readonly proxy: WebProxy;
   /** The loopback ports of workers. */
-  readonly workerPorts: Pick<WorkerPorts, "reserve" | "release">;
+  readonly workerPorts: { reserve(): Promise<number>; release(port: number): void };
   /** Checks the worker on a port. Resolves with the reason if it fails; never rejects. */
   check(port: number, options: HttpOptions): Promise<string | undefined>;
   /** Whether the worker on a port is known to be open to other machines. */

@@ -184,6 +184,7 @@ const FREE: Record<string, string> = {
     stopSignal check checkRestartMs singleton replicas etcd tcp.primary listen user
     static static.directory static.fallback static.notFound static.headers
     entrypoint healthcheck mounts once processOne setPort stopGroup substitute userGroups volumes
+    network network.names network.outbound
     hostname secrets watch cron timeZone timeoutMs sendAhead ${FREE_FEATURES}`,
   "programs.*.perService.*.": FREE_FEATURES,
   "programs.*.http.": `health tls.certSecret tls.keySecret assets accessLog
