@@ -28,8 +28,10 @@
 import {
   type Address,
   checkCallback,
+  checkOptions,
   ClusterError,
   DEFAULT_PORT,
+  type OptionNames,
   parseTypedAddress,
   type Ports,
   rethrowWithoutSecrets,
@@ -141,6 +143,35 @@ export interface JoinOptions extends Omit<NodeOptions, "join" | "advertise"> {
   onEvent?: EventListener;
 }
 
+const JOIN_OPTIONS: OptionNames<JoinOptions> = {
+  clusterip: true,
+  data: true,
+  state: true,
+  queues: true,
+  advertise: true,
+  secure: true,
+  token: true,
+  onTokens: true,
+  trace: true,
+  http: true,
+  httpName: true,
+  resources: true,
+  volatileTransactions: true,
+  onEvent: true,
+  port: true,
+  host: true,
+  makeMasterOnError: true,
+  expect: true,
+  forceNewCluster: true,
+  name: true,
+  tags: true,
+  voter: true,
+  profile: true,
+  insecure: true,
+  drainTimeoutMs: true,
+  certified: false,
+};
+
 /**
  * Joins a cluster or, with `makeMasterOnError`, creates one if no member answers. Deno only: on
  * Node.js it fails with `NOT_SUPPORTED`.
@@ -161,6 +192,7 @@ async function joinWith(options: JoinOptions): Promise<Node> {
       "join() needs Deno: on Node.js, start a node with the muster command and connect() to it",
     );
   }
+  checkOptions("join", options, JOIN_OPTIONS);
   const { clusterip, advertise, onEvent, data, secure, token, onTokens, ...others } = options;
   const {
     trace,

@@ -5,7 +5,7 @@
  *
  * @module
  */
-import { ClusterError, CODES, rethrowWithoutSecrets } from "../base/core/mod.ts";
+import { checkOptions, ClusterError, CODES, rethrowWithoutSecrets } from "../base/core/mod.ts";
 import {
   clientPorts,
   environmentVariable,
@@ -228,6 +228,10 @@ async function connectWith(options: string | ConnectOptions): Promise<ClusterCli
  * @throws {TypeError} when a handler is not a function, or `serve` was called before.
  */
 export async function serve(handlers: Handlers, options?: WorkerOptions): Promise<void> {
+  checkOptions("serve", options, { transactional: true, onStart: true }, [[
+    /^(concurrency|schemas?)$/,
+    "set it in services.json",
+  ]]);
   const { WorkerStreams } = await import("../base/io/nodejs/mod.ts");
   await runWorker(new SystemClock(), new WorkerStreams(), handlers, options);
 }

@@ -1,5 +1,7 @@
 import {
   checkCallback,
+  checkNoOptions,
+  checkOptions,
   ClusterError,
   type ClusterId,
   type Json,
@@ -21,6 +23,7 @@ import { GIVE_UP_MS } from "../cluster/bootstrap/mod.ts";
 import {
   type CallContext,
   type CallOptions,
+  checkCallOptions,
   type HandleOptions,
   type Middleware,
   openQuery,
@@ -189,6 +192,14 @@ export class RunningNode implements Node {
     handler: (body: Body, context: CallContext) => unknown,
     options: HandleOptions = {},
   ): () => void {
+    checkOptions("handle", options, {
+      concurrency: true,
+      queue: true,
+      transactional: true,
+      schema: true,
+      cache: true,
+      subscribe: true,
+    });
     return this.parts.transactions.handle(service, handler as ServiceHandler, options);
   }
 
@@ -201,6 +212,11 @@ export class RunningNode implements Node {
     body: unknown = null,
     options: CallOptions = {},
   ): Promise<Reply> {
+    try {
+      checkCallOptions(options);
+    } catch (error) {
+      return Promise.reject(error);
+    }
     return this.parts.services.call(service, body as Json, options) as Promise<Reply>;
   }
 
@@ -209,6 +225,7 @@ export class RunningNode implements Node {
     body?: unknown,
     options: StreamOptions = {},
   ): Stream<Output, Result> {
+    checkCallOptions(options, true);
     return openStream(options, (all) => this.call(service, body, all));
   }
 
@@ -259,16 +276,16 @@ export class RunningNode implements Node {
     return this.parts.pubsub.client.notify(client, body);
   }
 
-  queue<Body = Json>(name: string): Queue<Body> {
-    return this.parts.queues.client.queue(name);
+  queue<Body = Json>(name: string, extra?: unknown): Queue<Body> {
+    return this.parts.queues.client.queue(name, extra);
   }
 
   queues(options?: AskOptions): Promise<QueueInfo[]> {
     return this.parts.queues.client.queues(options);
   }
 
-  schedule(name: string): Schedule {
-    return this.parts.queues.client.schedule(name);
+  schedule(name: string, extra?: unknown): Schedule {
+    return this.parts.queues.client.schedule(name, extra);
   }
 
   schedules(options?: AskOptions): Promise<ScheduleInfo[]> {
@@ -279,7 +296,8 @@ export class RunningNode implements Node {
     return this.parts.state.leases.lock(name, options);
   }
 
-  lease(ttlMs?: Millis): Promise<Lease> {
+  lease(ttlMs?: Millis, extra?: unknown): Promise<Lease> {
+    checkNoOptions("lease", extra);
     return this.parts.state.leases.lease(ttlMs);
   }
 
@@ -301,6 +319,12 @@ export class RunningNode implements Node {
   }
 
   async leave(reason = "left", options: LeaveOptions = {}): Promise<void> {
+    checkOptions("leave", options, {
+      drainTimeoutMs: true,
+      isForced: true,
+      isRestart: true,
+      leaves: true,
+    });
     const { drainTimeoutMs = this.life.given.drainTimeoutMs, isForced = false } = options;
     if (drainTimeoutMs !== undefined) checkDrainTimeout(drainTimeoutMs);
     if (options.leaves !== undefined) checkCallback("leaves", options.leaves);

@@ -1,3 +1,4 @@
+import { checkOptions } from "../base/core/mod.ts";
 import { spawn } from "node:child_process";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
@@ -41,6 +42,7 @@ type Announcement = Pick<TestCluster, "address" | "web"> | { readonly error: str
  * @throws {Error} if `muster` is missing, the file is invalid, or a program fails to start.
  */
 export async function startCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
+  checkOptions("startCluster", options, { services: true, resources: true, env: true });
   const { announced, stop } = spawnSandbox(options);
   try {
     const announcement = await announced;

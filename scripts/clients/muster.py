@@ -939,6 +939,31 @@ class CallsAhead:
             return waiting
 
 
+_CALL_OPTIONS = ("node", "key", "idempotent", "meta", "tx", "trace", "traceparent", "tracestate")
+# The plausible times, from 1973 to 5138. In milliseconds, any of them is beyond the last.
+_EARLIEST_TIME_S, _LATEST_TIME_S = 1e8, 1e11
+
+
+def check_call_options(options: Message, *others: str) -> None:
+    for name, value in options.items():
+        if name not in _CALL_OPTIONS and name not in others and value is not None:
+            known = ", ".join(("timeout (in seconds)", *_CALL_OPTIONS, *others))
+            raise TypeError(f"Unknown option {name!r} of a call; it takes {known}")
+
+
+def epoch_milliseconds(name: str, moment: datetime | float | None) -> int | None:
+    if isinstance(moment, datetime):
+        if moment.utcoffset() is None:
+            advice = "use datetime.now(timezone.utc), or astimezone() for local time"
+            raise ClusterError("BAD_REQUEST", f'"{name}" has no time zone: {advice}')
+        return milliseconds(moment.timestamp())
+    if moment and moment > 0 and not _EARLIEST_TIME_S <= moment < _LATEST_TIME_S:
+        reading = "a duration" if moment < _EARLIEST_TIME_S else "milliseconds or microseconds"
+        message = f'"{name}" must be in seconds since 1970, but {moment} looks like {reading}'
+        raise ClusterError("BAD_REQUEST", message)
+    return milliseconds(moment)
+
+
 if TYPE_CHECKING:
     from asyncio import AbstractEventLoop
 
@@ -1973,6 +1998,7 @@ class Call:
         self, service: str, body: Any = None, timeout: float | None = None, **options: Any
     ) -> Stream:
         """Opens a stream on behalf of this call; see `Client.stream`."""
+        check_call_options(options, "idle")
         deadline = Deadline(timeout, self.cancelled).narrow(self.deadline - steady_time())
         return self._node.stream(self._nested(service, body, options), deadline)
 
@@ -1986,6 +2012,7 @@ class Call:
         self, service: str, body: Any = None, timeout: float = MAX_CALL_S, **options: Any
     ) -> Any:
         """Calls another service, with this call's deadline, cancellation, trace and transaction."""
+        check_call_options(options)
         options = self._nested(service, body, options)
         timeout = min(timeout, self.deadline - steady_time())
         deadline = Deadline(timeout, self.cancelled, task_cancellation.get())
@@ -4060,14 +4087,12 @@ class NewJob(NamedTuple):
 def job_fields(job: NewJob) -> Message:
     if not isinstance(job, NewJob):
         raise TypeError(f"Expected a muster.NewJob, not {type(job).__name__}")
-    at = job.at.timestamp() if isinstance(job.at, datetime) else job.at
+    at = epoch_milliseconds("at", job.at)
     return {
         "body": job.body,
         **without_none(id=job.id, key=job.key, priority=job.priority, queue=job.queue),
         **without_none(group=job.group, reuseId=job.reuse_id or None),
-        **without_none(
-            delayMs=milliseconds(job.delay), at=milliseconds(at), ttlMs=milliseconds(job.ttl)
-        ),
+        **without_none(delayMs=milliseconds(job.delay), at=at, ttlMs=milliseconds(job.ttl)),
     }
 
 
@@ -5191,7 +5216,7 @@ class Queue:
         reverse: bool = False,
     ) -> Message:
         """Returns `jobs` without taking them, and `next`: the `after` of the following page."""
-        since_ms = milliseconds(since.timestamp() if isinstance(since, datetime) else since)
+        since_ms = epoch_milliseconds("since", since)
         return self._ask(
             "peek", state=state, limit=limit, after=after, since=since_ms, reverse=reverse or None
         )
@@ -5327,6 +5352,7 @@ class Transaction:
 
     def call(self, service: str, body: Any = None, timeout: float = 5, **options: Any) -> Any:
         """Like `Client.call`. If a call starts and fails, the transaction cannot commit."""
+        check_call_options(options, "cancelled")
         deadline = self._session.deadline(timeout, options.pop("cancelled", None))
         message = {**self._defaults, "service": service, "body": body, **options}
         with (self._calls if message["tx"] else CallTracker()).track(service):
@@ -5675,6 +5701,7 @@ class Client:
         Options: `node`, the member to serve it; `key`, which routes equal keys to one member;
         `idempotent`, to let the cluster retry it; `cancelled`, a `Cancellation`.
         """
+        check_call_options(options, "cancelled")
         cancelled = options.pop("cancelled", None)
         message = {"type": "call", "service": service, "body": body, **options}
         return self.ask({**self._session().call_fields, **message}, timeout, cancelled)
@@ -5687,6 +5714,7 @@ class Client:
         Takes the options of `call`, and `idle`: the seconds without a chunk after which the stream
         fails (default 30; 0 for no limit).
         """
+        check_call_options(options, "cancelled", "idle")
         session = self._session()
         deadline = session.deadline(timeout, options.pop("cancelled", None))
         message = {"type": "call", "service": service, "body": body, **options}

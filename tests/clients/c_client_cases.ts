@@ -1,10 +1,11 @@
 /** What `library/driver.c` must do as a client, on a secured cluster too, and as a worker. */
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertMatch } from "@std/assert";
 import type { Json, JsonObject, Node } from "../../lib/mod.ts";
 import { progressWhen } from "../base/streams/stream_cases.ts";
-import { codeOf } from "../support/local_cluster.ts";
+import { codeOf, failureOf } from "../support/local_cluster.ts";
 import { hooks } from "../messaging/transactions/support.ts";
 import { until } from "../support/polling.ts";
+import { MISREAD_TIMES } from "./misread_times.ts";
 
 /** Runs one function of the library. */
 export type Run = (what: string, given?: Json[], options?: Record<string, Json>) => Promise<Json>;
@@ -43,6 +44,14 @@ async function newQueue(run: Run): Promise<string> {
 export const C_CASES: Record<string, (run: Run, node: Node) => Promise<void>> = {
   async "64 calls in flight each get their own reply"(run) {
     assertEquals(await run("pipeline", [1_000, 64]), 1_000);
+  },
+
+  async "an unknown option of a job, and a time in another unit, are refused"(run) {
+    const queue = await newQueue(run);
+    for (const { at, reading } of MISREAD_TIMES) {
+      assertMatch((await failureOf(run("enqueue", [queue, 1, { at }]))).message, reading);
+    }
+    assertMatch((await failureOf(run("enqueue", [queue, 1, { ttl: 5 }]))).message, /"ttlMs"/);
   },
 
   async "any reply is awaited, and a cancelled call's handler is told"(run, node) {

@@ -6,9 +6,11 @@
  * | do | arguments | result |
  * | --- | --- | --- |
  * | call | service, body | the reply |
+ * | call-with | service, options | the reply |
  * | get | key | `{value, modRevision}` or null |
  * | put | key, value, lease? | the revision |
  * | delete | key | the count |
+ * | delete-prefix | prefix | the count |
  * | list | prefix | all keys |
  * | cas | key, modRevision, value | whether it wrote |
  * | transaction | key, expected value, value | whether it wrote |
@@ -26,7 +28,7 @@
 import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { createServer } from "node:tls";
-import { assert, assertEquals, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import type { Json, JsonObject, Node } from "../../lib/mod.ts";
 import { eventually } from "../support/eventually.ts";
 import { inFolder } from "../support/in_folder.ts";
@@ -92,6 +94,20 @@ export const LIBRARY_CASES: Record<string, (fixture: LibraryFixture) => Promise<
   async "NaN and a huge integer are errors"({ client }) {
     for (const kind of ["nan", "huge"]) await failureOf(client.do("unsendable", [kind]));
     assertEquals(await client.do("get", ["unsendable"]), null);
+  },
+
+  async "an unknown option, an empty key and deleting every key are errors"({ client, node }) {
+    await node.kv.put("spared", 1);
+    await client.do("call-with", ["echo", { key: "a" }]);
+    const mistakes: [string, Json[], string][] = [
+      ["call-with", ["echo", { idempotant: true }], "idempotant"],
+      ["put", ["", 1], "must not be empty"],
+      ["delete-prefix", [""], "every key"],
+    ];
+    for (const [operation, given, part] of mistakes) {
+      assertStringIncludes((await failureOf(client.do(operation, given))).message, part);
+    }
+    assertEquals(await client.do("delete-prefix", ["spared"]), 1);
   },
 
   async "a write whose answer is lost applies once"({ node, start }) {

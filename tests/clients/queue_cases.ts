@@ -31,6 +31,7 @@ import { failureOf } from "../support/local_cluster.ts";
 import type { ClientProgram } from "../support/clients/client_program.ts";
 import type { LibraryFixture } from "./library_cases.ts";
 import { lossyProxy } from "./lossy_proxy.ts";
+import { MISREAD_TIMES } from "./misread_times.ts";
 import { flowQueue } from "./workflow_cases.ts";
 
 const PATIENCE_MS = 30_000;
@@ -102,6 +103,17 @@ export const QUEUE_CASES: Record<string, (fixture: LibraryFixture) => Promise<vo
     ]);
     assertEquals((await failureOf(client.do("enqueue", ["admin", 1]))).code, "QUEUE_NOT_FOUND");
     assertEquals((await failureOf(client.do("work", ["admin", 1, 1]))).code, "QUEUE_NOT_FOUND");
+  },
+
+  async "a time that more likely has another unit is refused"({ node, client }) {
+    await node.queue("misread").create();
+    const trace = `00-${"1".repeat(32)}-${"2".repeat(16)}-01`;
+    for (const { at, reading } of MISREAD_TIMES) {
+      const error = await failureOf(client.do("enqueue-with", ["misread", "a", at, trace]));
+      assertEquals(error.code, "BAD_REQUEST");
+      assertMatch(error.message, reading);
+    }
+    assertEquals(await node.queue("misread").delete(), 0);
   },
 
   async "every operation of the table is sent, valid and safe to repeat"({ node, start }) {

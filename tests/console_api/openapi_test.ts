@@ -37,7 +37,7 @@ Deno.test("the OpenAPI document is valid, and its schemas agree with the node", 
   const cases: [method: string, path: string, valid: object, ...invalid: object[]][] = [
     ["patch", "", { rate: null, attempts: 2 }, { attempts: 0 }, { rate: { limit: 1 } }, { a: 1 }],
     ["post", "/pause", {}, { queue: "q" }],
-    ["post", "/put", { jobs: [{ body: null, at: 1 }] }, { jobs: [{ body: 1, at: 1, delayMs: 1 }] }],
+    ["post", "/put", { jobs: [{ body: null, at: 0 }] }, { jobs: [{ body: 1, at: 0, delayMs: 1 }] }],
     ["post", "/purge", { state: "ready" }, {}, { state: "ready", ids: [] }, { ids: [""] }],
     ["post", "/settle", { settle: [{ action: "fail", token: "t", error: "" }] }, {
       settle: [{ action: "done", token: "t", error: "" }],

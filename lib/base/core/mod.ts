@@ -8,6 +8,7 @@
  * | ids and addresses                                   | `ids.ts`, `address.ts`            |
  * | permissions                                         | `access.ts`                       |
  * | pure state machines, and their runner               | `machine.ts`, `machine_runner.ts` |
+ * | refusing unknown options                            | `options.ts`                      |
  * | seeded randomness                                   | `random.ts`                       |
  * | metrics                                             | `metric.ts`                       |
  * | shared limits                                       | `limits.ts`                       |
@@ -33,6 +34,7 @@ export * from "./limits.ts";
 export type * from "./machine.ts";
 export * from "./machine_runner.ts";
 export * from "./metric.ts";
+export * from "./options.ts";
 export * from "./random.ts";
 export * from "./version.ts";
 export * from "./collections/failure_streaks.ts";

@@ -1,6 +1,7 @@
 import {
   CALL_KEY_CHARACTERS,
   CALL_TIMEOUT_MAX_MS,
+  checkOptions,
   checkSignal,
   ClusterError,
   isInteger,
@@ -13,6 +14,7 @@ import {
   type Millis,
   nestingFault,
   type NodeId,
+  type OptionNames,
   type Rights,
   type Sendable,
   type SqlSession,
@@ -241,6 +243,39 @@ export interface InternalCallOptions extends CallOptions {
   fate?: CallFate | undefined;
   /** Identifies a client or worker, whose calls must not overtake its handed-off ones. */
   caller?: object | undefined;
+}
+
+/** Middleware sees the internal options, and may pass them on. */
+const CALL_OPTIONS: OptionNames<InternalCallOptions> = {
+  tx: true,
+  node: true,
+  timeoutMs: true,
+  signal: true,
+  key: true,
+  idempotent: true,
+  trace: true,
+  traceparent: true,
+  tracestate: true,
+  pipe: false,
+  inbox: false,
+  meta: false,
+  forwards: false,
+  principal: false,
+  rights: false,
+  fate: false,
+  caller: false,
+};
+const STREAM_OPTIONS: OptionNames<InternalCallOptions & StreamOptions> = {
+  ...CALL_OPTIONS,
+  idleMs: true,
+};
+
+/** Throws a `TypeError` for an option that a call does not have, or a stream if it is one. */
+export function checkCallOptions(
+  options: InternalCallOptions | undefined,
+  isStream: boolean = options?.pipe !== undefined,
+): void {
+  checkOptions(isStream ? "stream" : "call", options, isStream ? STREAM_OPTIONS : CALL_OPTIONS);
 }
 
 /** The longest timeout of a stream or of a plain call. */

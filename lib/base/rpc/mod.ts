@@ -50,6 +50,7 @@ export {
   type CallOptions,
   checkBody,
   checkCall,
+  checkCallOptions,
   type ClientCallOptions,
   type EnlistOptions,
   type InternalCallOptions,

@@ -1,4 +1,4 @@
-import type { ErrorData, Json, NodeId } from "../core/mod.ts";
+import { checkOptions, type ErrorData, type Json, type NodeId } from "../core/mod.ts";
 import type { CallContext, CallOptions } from "./call_context.ts";
 
 /** The system service that calls a service on every member that offers it. */
@@ -24,7 +24,9 @@ export function openQuery<Reply>(
   caller: Pick<CallContext, "stream">,
   service: string,
   body: unknown,
-  { timeoutMs, ...options }: QueryOptions = {},
+  given: QueryOptions = {},
 ): AsyncIterable<QueryAnswer<Reply>> {
+  checkOptions("query", given, { timeoutMs: true, signal: true, traceparent: true });
+  const { timeoutMs, ...options } = given;
   return caller.stream(QUERY_SERVICE, { service, body, timeoutMs }, { ...options, idleMs: 0 });
 }

@@ -1,5 +1,7 @@
 import {
   type Address,
+  checkNoOptions,
+  checkOptions,
   ClusterError,
   invariant,
   type Json,
@@ -15,6 +17,7 @@ import {
   type CallContext,
   type CallFate,
   type CallOptions,
+  checkCallOptions,
   type ClientCallOptions,
   PUBLISH_SERVICE,
   type ServiceHandler,
@@ -126,6 +129,11 @@ export class ServedCall implements CallContext {
     body?: unknown,
     options?: CallOptions,
   ): Promise<Reply> {
+    try {
+      checkCallOptions(options);
+    } catch (error) {
+      return Promise.reject(error);
+    }
     invariant(this.#chooser !== undefined, "a node that serves calls can make them");
     if (this.nestedCalls !== undefined && options?.tx === undefined) {
       return this.nestedCalls.track(
@@ -148,6 +156,7 @@ export class ServedCall implements CallContext {
     body?: unknown,
     options: StreamOptions = {},
   ): Stream<Output, Result> {
+    checkCallOptions(options, true);
     return openStream(options, (all) => {
       this.pipe?.adopt(all.pipe);
       return this.call(service, body, all);
@@ -155,6 +164,7 @@ export class ServedCall implements CallContext {
   }
 
   async publish(topic: string, body?: unknown, options: { wait?: boolean } = {}): Promise<void> {
+    checkOptions("publish", options, { wait: true });
     await this.call(PUBLISH_SERVICE, { events: [{ topic, body }], ...options }, { tx: null });
   }
 
@@ -163,7 +173,8 @@ export class ServedCall implements CallContext {
     return pipe === undefined ? noChunks() : this.#incoming ??= new ChunkReader(pipe, pipe.input);
   }
 
-  forward(service: string, body?: unknown): Sendable {
+  forward(service: string, body?: unknown, extra?: unknown): Sendable {
+    checkNoOptions("forward", extra, "use call");
     return new Forward(service, body);
   }
 

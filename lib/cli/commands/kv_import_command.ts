@@ -3,7 +3,8 @@ import { connectTo } from "../../messaging/client/mod.ts";
 import { checkPut, type Put } from "../../cluster/state/store/mod.ts";
 import { membersOf } from "../access/with_client.ts";
 import { CLIENT_FLAGS, timeoutOf } from "../arguments/flag_values.ts";
-import { type InputLine, jsonLines } from "../arguments/input_lines.ts";
+import { decodedEntry } from "../arguments/foreign_entries.ts";
+import { ARRAY_ADVICE, type InputLine, jsonLines } from "../arguments/input_lines.ts";
 import { parseFile } from "../arguments/json_body.ts";
 import type { Command } from "../command.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
@@ -25,10 +26,13 @@ export const kvImportCommand: Command = {
     "last line for a key wins. A file is validated before anything is written; a pipe, or - for " +
     "the standard input, is validated as it is read. The import continues through a failover. It " +
     "is not atomic: after a failure it reports how far it got, and can be run again. --timeout " +
-    "applies to each batch of keys.",
+    "applies to each batch of keys. Entries of Consul and etcd are decoded from base64, and " +
+    "their values stored as strings.",
   examples: [
     ["muster kv import keys.jsonl", "from a file"],
     ["muster kv import - < keys.jsonl", "from the standard input"],
+    ["consul kv export | jq -c '.[]' | muster kv import -", "from Consul"],
+    ["etcdctl get --prefix '' -w json | jq -c '.kvs[]' | muster kv import -", "from etcd"],
   ],
   arguments: [1, 1],
   async run(args, context) {
@@ -88,7 +92,9 @@ async function* batches(
 
 function putOf({ number, text }: InputLine, name: string): Put {
   const place = `Line ${number} of ${name}`;
-  const entry = parseFile(place, text);
+  const given = parseFile(place, text);
+  if (Array.isArray(given)) throw new UsageError(`${place} is a JSON array; ${ARRAY_ADVICE}`);
+  const entry = isJsonObject(given) ? decodedEntry(given, place) : given;
   if (!isJsonObject(entry) || Object.keys(entry).toSorted().join() !== "key,value") {
     throw new UsageError(`${place} must be an object with exactly the fields "key" and "value"`);
   }

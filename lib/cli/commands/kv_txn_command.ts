@@ -1,5 +1,6 @@
 import { FRAME_BYTES, isJsonObject, type JsonObject } from "../../base/core/mod.ts";
 import type { OperationResult, TransactionResult } from "../../cluster/state/access/mod.ts";
+import { refusalOf } from "../../cluster/state/store/mod.ts";
 import type { Command } from "../command.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
 import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
@@ -7,15 +8,6 @@ import { parseBody } from "../arguments/json_body.ts";
 import { askState, entryView } from "../../messaging/client/mod.ts";
 import { jsonLine, jsonLines } from "../terminal/mod.ts";
 import { withClient } from "../access/with_client.ts";
-
-const PARTS: ReadonlySet<string> = new Set(["if", "then", "else"]);
-const COMPARE_FIELDS = ["key", "target", "operator", "operand"];
-const OPERATION_FIELDS: ReadonlyMap<unknown, readonly string[]> = new Map([
-  ["put", ["type", "key", "value", "lease"]],
-  ["delete", ["type", "key", "prefix"]],
-  ["get", ["type", "key"]],
-  ["list", ["type", "prefix", "limit"]],
-]);
 
 /** `muster kv txn JSON`: an atomic if/then/else transaction. */
 export const kvTxnCommand: Command = {
@@ -44,12 +36,9 @@ export const kvTxnCommand: Command = {
     const text = argument === "-" ? await context.readInput(FRAME_BYTES) : argument;
     const transaction = parseBody(text, "transaction");
     if (!isJsonObject(transaction)) throw new UsageError("A transaction must be a JSON object");
-    const odd = Object.keys(transaction).find((name) => !PARTS.has(name));
-    if (odd !== undefined) {
-      throw new UsageError(`A transaction has "if", "then" and "else", not ${JSON.stringify(odd)}`);
-    }
-    for (const part of PARTS) checkFields(part, transaction[part]);
-    const command = { type: "transaction", ...transaction } as const;
+    const command = { ...transaction, type: "transaction" } as const;
+    const refusal = refusalOf(command);
+    if (refusal !== undefined) throw new UsageError(refusal.error.message);
     const { revision, result } = await withClient(
       args,
       context,
@@ -62,24 +51,6 @@ export const kvTxnCommand: Command = {
     return EXIT.done;
   },
 };
-
-/** The node checks everything else, but ignores unknown fields: a newer client may send some. */
-function checkFields(part: string, items: unknown): void {
-  if (!Array.isArray(items)) return;
-  for (const [at, item] of items.entries()) {
-    if (!isJsonObject(item)) continue;
-    const known = part === "if" ? COMPARE_FIELDS : OPERATION_FIELDS.get(item["type"]);
-    if (known === undefined) continue;
-    const unknown = Object.keys(item).find((field) => !known.includes(field));
-    if (unknown === undefined) continue;
-    const hint = unknown === "expect" ? '; conditions go in "if"' : "";
-    throw new UsageError(
-      `Unknown field ${JSON.stringify(unknown)} in ${part}[${at}] (known: ${
-        known.join(", ")
-      })${hint}`,
-    );
-  }
-}
 
 /** Formats entries as the other commands do. */
 function resultView(result: OperationResult): JsonObject {

@@ -27,6 +27,7 @@ import {
   CommandError,
   isIdTaken,
   type Outcome,
+  refusalOf,
   type TableRegistry,
   type WatchNews,
 } from "./store/mod.ts";
@@ -151,9 +152,9 @@ export class StateService {
     }
   }
 
-  /** Rejects malformed commands early, as every replica would, to keep them out of the log. */
+  /** Keeps refused commands out of the log, and malformed ones, which every replica would reject. */
   #proposeNow(command: Command, table?: string): Promise<Outcome> {
-    const known = this.#registry.parse(command, table);
+    const known = refusalOf(command) ?? this.#registry.parse(command, table);
     if (known instanceof CommandError) {
       const { revision } = this.#replica.state;
       return Promise.resolve({ ok: false, revision, error: known.error });

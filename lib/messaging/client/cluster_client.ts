@@ -3,6 +3,8 @@ import {
   CALL_TIMEOUT_MAX_MS,
   CALL_TIMEOUT_MS,
   checkCallback,
+  checkNoOptions,
+  checkOptions,
   ClusterError,
   type ClusterId,
   type Json,
@@ -20,6 +22,7 @@ import { type MembersView, type NodeEvent, readMembersView } from "../../base/wi
 import {
   type CallOptions,
   checkCall,
+  checkCallOptions,
   isClusterService,
   type Middleware,
   MiddlewareStack,
@@ -30,6 +33,7 @@ import {
 } from "../../base/rpc/mod.ts";
 import {
   type AnswerTo,
+  ASK_OPTIONS,
   type AskOptions,
   type Attempt,
   EmbeddedEngine,
@@ -245,6 +249,11 @@ class MemberlessClient implements ClusterClient {
   }
 
   call<Reply>(service: string, body: unknown = null, options: CallOptions = {}): Promise<Reply> {
+    try {
+      checkCallOptions(options);
+    } catch (error) {
+      return Promise.reject(error);
+    }
     if (this.#middleware.isEmpty || isClusterService(service)) {
       return this.#call(service, body, options);
     }
@@ -265,10 +274,12 @@ class MemberlessClient implements ClusterClient {
     body?: unknown,
     options: StreamOptions = {},
   ): Stream<Output, Result> {
+    checkCallOptions(options, true);
     return openStream(options, (all) => this.call(service, body, all));
   }
 
   async offer(handlers: Handlers, options: OfferOptions = {}): Promise<Offer> {
+    checkOptions("offer", options, { concurrency: true, schemas: true, transactional: true });
     if (options.schemas !== undefined) {
       if (this.validating === undefined) {
         throw new TypeError(
@@ -335,22 +346,23 @@ class MemberlessClient implements ClusterClient {
     options: Omit<SubscribeOptions, "group"> = {},
   ): Promise<Subscription<Body>> {
     checkCallback("handler", handler);
+    checkOptions("onNotify", options, { onLost: true, signal: true });
     const inbox = this.#inboxId ??= this.#ports.ids.next();
     const subscription = await this.#events.open<Body>({ inbox }, (body) => handler(body), options);
     this.#inbox = subscription.pattern;
     return subscription;
   }
 
-  queue<Body = Json>(name: string): Queue<Body> {
-    return this.#queues.queue(name);
+  queue<Body = Json>(name: string, extra?: unknown): Queue<Body> {
+    return this.#queues.queue(name, extra);
   }
 
   queues(options?: AskOptions): Promise<QueueInfo[]> {
     return this.#queues.queues(options);
   }
 
-  schedule(name: string): Schedule {
-    return this.#queues.schedule(name);
+  schedule(name: string, extra?: unknown): Schedule {
+    return this.#queues.schedule(name, extra);
   }
 
   schedules(options?: AskOptions): Promise<ScheduleInfo[]> {
@@ -361,11 +373,13 @@ class MemberlessClient implements ClusterClient {
     return this.#leases.lock(name, options);
   }
 
-  lease(ttlMs?: Millis): Promise<Lease> {
+  lease(ttlMs?: Millis, extra?: unknown): Promise<Lease> {
+    checkNoOptions("lease", extra);
     return this.#leases.lease(ttlMs);
   }
 
   async members(options: AskOptions = {}): Promise<MembersView> {
+    checkOptions("members", options, ASK_OPTIONS);
     const { timeoutMs = this.#client.defaultTimeoutMs ?? CALL_TIMEOUT_MS, signal } = options;
     const patience = { timeoutMs, tryMs: TRY_MS, signal };
     const ask = () => this.#client.request({ type: "members" }, patience);
@@ -375,6 +389,7 @@ class MemberlessClient implements ClusterClient {
   async *watch(
     options: { signal?: AbortSignal | undefined } = {},
   ): AsyncGenerator<ClusterEvent, void, void> {
+    checkOptions("watch", options, { signal: true });
     const closing = this.#closing.signal;
     const signal = options.signal === undefined
       ? closing

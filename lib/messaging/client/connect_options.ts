@@ -1,6 +1,7 @@
 import {
   type Address,
   CALL_TIMEOUT_MAX_MS,
+  checkOptions,
   DEFAULT_PORT,
   isJsonObject,
   JOIN_MS,
@@ -60,6 +61,12 @@ export async function connectTarget(
   if (!isJsonObject(options as unknown)) {
     throw new TypeError('Invalid options: pass "HOST:PORT" or { clusterip: ["HOST:PORT"] }');
   }
+  checkOptions("connect", options, {
+    clusterip: true,
+    timeoutMs: true,
+    token: true,
+    context: true,
+  });
   const variable = (name: string) => settings.environment(`MUSTER_${name}`) || undefined;
   const requestTimeoutMs = timeoutOf(variable("TIMEOUT"));
   const { timeoutMs = requestTimeoutMs ?? JOIN_MS, context = variable("CONTEXT") } = options;

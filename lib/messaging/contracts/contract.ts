@@ -59,7 +59,7 @@ function bind(contract: Definition, target: Target): Target {
     ...typedCalls(contract, target),
     ...typedEvents(contract, target),
     untyped: target,
-    queue: (name: string) => typedQueue(contract, target.queue(name)),
+    queue: (...given: [name: string]) => typedQueue(contract, target.queue(...given)),
     query: (service: string, body?: unknown, options?: QueryOptions) =>
       typedQuery(contract, service, body, (body) => target.query(service, body, options)),
   });

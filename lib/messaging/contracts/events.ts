@@ -1,4 +1,4 @@
-import { ClusterError, isClusterError, messageOf } from "../../base/core/mod.ts";
+import { checkOptions, ClusterError, isClusterError, messageOf } from "../../base/core/mod.ts";
 import type {
   EventAccess,
   PublishOptions,
@@ -63,8 +63,10 @@ async function subscribe(
   events: EventAccess,
   pattern: string,
   handler: TopicHandler<unknown> | undefined,
-  { onInvalid, ...options }: TypedSubscribeOptions = {},
+  given: TypedSubscribeOptions = {},
 ): Promise<Subscription> {
+  checkOptions("subscribe", given, { group: true, onLost: true, onInvalid: true, signal: true });
+  const { onInvalid, ...options } = given;
   schemaOf(contract, pattern);
   let skipped = 0;
   const read = async (event: TopicEvent): Promise<TopicEvent<unknown> | undefined> => {

@@ -1,4 +1,4 @@
-import { checkCallback, type Json } from "../../base/core/mod.ts";
+import { checkCallback, checkOptions, type Json } from "../../base/core/mod.ts";
 import type { ChildJob, Job, Queue } from "../queues/client/mod.ts";
 import { sendableJobResult } from "../../base/rpc/mod.ts";
 import { declared, type Definition } from "./definition.ts";
@@ -123,17 +123,23 @@ function typedJob(contract: Definition, queue: string, job: Job, body: unknown, 
     return settling;
   };
   const replaced: Pick<Job, "done" | "fail" | "dead" | "release" | "children"> = {
-    done: async (value, { then } = {}) =>
+    done: async (value, options = {}) => {
+      checkOptions("done", options, { then: true });
+      const { then } = options;
       await andThen(checkResult(contract, queue, value), (result) =>
         andThen(
           checkChildren(then?.jobs ?? []),
           (jobs) => settle(job.done(result, then && { then: { ...then, jobs } })),
-        )),
-    fail: (error) => settle(job.fail(error)),
+        ));
+    },
+    fail: (...given) => settle(job.fail(...given)),
     dead: (error) => settle(job.dead(error)),
     release: (options) => settle(job.release(options)),
-    async children(name, jobs) {
-      const outcomes = await andThen(checkChildren(jobs), (jobs) => job.children(name, jobs));
+    async children(name, jobs, ...rest) {
+      const outcomes = await andThen(
+        checkChildren(jobs),
+        (jobs) => job.children(name, jobs, ...rest),
+      );
       return await Promise.all(outcomes.map(async (outcome, at) => {
         if (outcome.state !== "done") return outcome;
         const from = jobs[at]?.queue as string;

@@ -182,9 +182,9 @@ function typedContext(
         checkEvent(contract, topic, body),
         (body) => context.publish(topic, body, options),
       ),
-    forward(target: string, body?: unknown): unknown {
+    forward(target: string, body?: unknown, ...rest: []): unknown {
       checkNow(declared("service", contract.services, target).body, body, request(target));
-      forwards.push(context.forward(target, body));
+      forwards.push(context.forward(target, body, ...rest));
       return forwards.at(-1);
     },
   });

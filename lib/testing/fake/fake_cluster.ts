@@ -2,6 +2,7 @@ import { type ClusterClient, connectTo } from "../../messaging/client/mod.ts";
 import { type Handler, HandlerHost } from "../../messaging/client/serving/mod.ts";
 import {
   checkCallback,
+  checkOptions,
   ClusterError,
   copyToSend,
   isInteger,
@@ -56,8 +57,10 @@ class InMemoryCluster implements FakeCluster {
   async runHandler(
     handler: Handler,
     body: unknown = null,
-    { timeoutMs = RUN_TIMEOUT_MS }: { timeoutMs?: Millis } = {},
+    options: { timeoutMs?: Millis } = {},
   ): Promise<HandlerRun> {
+    checkOptions("runHandler", options, { timeoutMs: true });
+    const { timeoutMs = RUN_TIMEOUT_MS } = options;
     checkCallback("handler", handler);
     const call = { type: "call", id: 1, service: "test", body: copyToSend(body) };
     const answered = Promise.withResolvers<Message>();
@@ -93,6 +96,16 @@ class InMemoryCluster implements FakeCluster {
     body: Body,
     scenario: JobScenario = {},
   ): Promise<JobRun> {
+    checkOptions("runJob", scenario, {
+      signals: true,
+      children: true,
+      cancelAt: true,
+      attempts: true,
+      queue: true,
+      key: true,
+      group: true,
+      timeoutMs: true,
+    });
     const { queue = "test", timeoutMs = RUN_TIMEOUT_MS, signals = [] } = scenario;
     if (!Array.isArray(signals) || !signals.every(isSignal)) {
       throw new TypeError('Invalid signals: expected an array like [{ name: "go", afterMs: 10 }]');

@@ -7316,6 +7316,9 @@ func (w *muster_Worker) Client() *muster_Client { return &muster_Client{worker: 
 func (c *muster_Client) Call(
 	ctx context.Context, service string, body any, options ...muster_Fields,
 ) (json.RawMessage, error) {
+	if err := muster_checkCallOptions(false, options...); err != nil {
+		return nil, err
+	}
 	m, err := c.ask(ctx, c.callRequest(service, body).with(options...))
 	return m.Body, err
 }
@@ -7323,6 +7326,9 @@ func (c *muster_Client) Call(
 func (c *muster_Client) Stream(
 	ctx context.Context, service string, body any, options ...muster_Fields,
 ) (*muster_Stream, error) {
+	if err := muster_checkCallOptions(true, options...); err != nil {
+		return nil, err
+	}
 	return c.session().stream(ctx, c.callRequest(service, body).with(options...))
 }
 
@@ -9210,10 +9216,30 @@ type muster_servedCall struct {
 	trace       string
 }
 
+func muster_checkCallOptions(isStream bool, options ...muster_Fields) error {
+	for _, each := range options {
+		for name, value := range each {
+			switch name {
+			case "node", "key", "idempotent", "meta", "tx", "trace", "traceparent", "tracestate":
+				continue
+			}
+			if value != nil && !(isStream && name == "idleMs") {
+				return &muster_Error{Code: "BAD_REQUEST", Started: new(bool), Message: fmt.Sprintf(
+					`Unknown option %q of a call: it takes "node", "key", "idempotent", "meta" and, as a `+
+						`stream, "idleMs"; its timeout is the context's`, name)}
+			}
+		}
+	}
+	return nil
+}
+
 func muster_CallWith(ctx context.Context, service string, body any, options muster_Fields) (json.RawMessage, error) {
 	call, ok := ctx.Value(muster_callKey{}).(muster_servedCall)
 	if !ok {
 		return nil, errors.New("muster: Call needs the context of a handler")
+	}
+	if err := muster_checkCallOptions(false, options); err != nil {
+		return nil, err
 	}
 	calls := new(muster_callTracker)
 	if call.branch != nil {
@@ -9539,6 +9565,7 @@ const (
 	muster_noRoomDelay            = 5 * time.Second
 	muster_replayPatience         = time.Second // for the other branches of a replay to catch up
 	muster_writeRetryPause        = 250 * time.Millisecond
+	muster_stepsMark              = "muster.step:muster.steps#0" // tells the cluster that a checkpoint has steps
 	muster_recognizeErrors        = "test the error with errors.Is or errors.As"
 )
 
@@ -9690,6 +9717,7 @@ func (s *muster_jobSteps) append(records ...muster_Fields) error {
 		if moved == nil {
 			break
 		}
+		delete(rest, muster_stepsMark)
 		checkpoint, err := json.Marshal(rest)
 		if err == nil {
 			err = s.write(muster_Fields{"steps": moved, "checkpoint": json.RawMessage(checkpoint)})
@@ -11174,7 +11202,7 @@ func (s *muster_savedError) restore(into reflect.Value) {
 		into = into.Elem()
 	}
 	if into.Kind() != reflect.Struct {
-		_ = json.Unmarshal(s.Value, into.Addr().Interface())
+		muster_restoreScalar(s.Value, into.Addr().Interface())
 		return
 	}
 	for i := 0; i < into.NumField(); i++ {
@@ -11185,8 +11213,14 @@ func (s *muster_savedError) restore(into reflect.Value) {
 		if cause, isError := field.(*error); isError && s.Cause != nil {
 			*cause = s.Cause.stepError()
 		} else if value := s.Fields[into.Type().Field(i).Name]; value != nil {
-			_ = json.Unmarshal(value, field)
+			muster_restoreScalar(value, field)
 		}
+	}
+}
+
+func muster_restoreScalar(data json.RawMessage, into any) {
+	if json.Unmarshal(data, into) != nil {
+		_ = json.Unmarshal([]byte(strings.Trim(string(data), `"`)), into)
 	}
 }
 
@@ -11415,6 +11449,9 @@ func muster_OpenStream(ctx context.Context, service string, body any, options ..
 	call, ok := ctx.Value(muster_callKey{}).(muster_servedCall)
 	if !ok {
 		return nil, errors.New("muster: OpenStream needs the context of a handler")
+	}
+	if err := muster_checkCallOptions(true, options...); err != nil {
+		return nil, err
 	}
 	return call.peer.openStream(ctx, call.nested(service, body).with(options...))
 }

@@ -66,6 +66,9 @@ func (c *Client) Close() {
 func (c *Client) Call(
 	ctx context.Context, service string, body any, options ...Fields,
 ) (json.RawMessage, error) {
+	if err := checkCallOptions(false, options...); err != nil {
+		return nil, err
+	}
 	m, err := c.ask(ctx, c.callRequest(service, body).with(options...))
 	return m.Body, err
 }
@@ -75,6 +78,9 @@ func (c *Client) Call(
 func (c *Client) Stream(
 	ctx context.Context, service string, body any, options ...Fields,
 ) (*Stream, error) {
+	if err := checkCallOptions(true, options...); err != nil {
+		return nil, err
+	}
 	return c.session().stream(ctx, c.callRequest(service, body).with(options...))
 }
 

@@ -56,11 +56,32 @@ func Call(ctx context.Context, service string, body any) (json.RawMessage, error
 	return CallWith(ctx, service, body, nil)
 }
 
+// checkCallOptions refuses the options that a member would ignore.
+func checkCallOptions(isStream bool, options ...Fields) error {
+	for _, each := range options {
+		for name, value := range each {
+			switch name {
+			case "node", "key", "idempotent", "meta", "tx", "trace", "traceparent", "tracestate":
+				continue
+			}
+			if value != nil && !(isStream && name == "idleMs") {
+				return &Error{Code: "BAD_REQUEST", Started: new(bool), Message: fmt.Sprintf(
+					`Unknown option %q of a call: it takes "node", "key", "idempotent", "meta" and, as a `+
+						`stream, "idleMs"; its timeout is the context's`, name)}
+			}
+		}
+	}
+	return nil
+}
+
 // CallWith is Call with the options of Client.Call.
 func CallWith(ctx context.Context, service string, body any, options Fields) (json.RawMessage, error) {
 	call, ok := ctx.Value(callKey{}).(servedCall)
 	if !ok {
 		return nil, errors.New("muster: Call needs the context of a handler")
+	}
+	if err := checkCallOptions(false, options); err != nil {
+		return nil, err
 	}
 	calls := new(callTracker)
 	if call.branch != nil {

@@ -23,6 +23,9 @@ func OpenStream(ctx context.Context, service string, body any, options ...Fields
 	if !ok {
 		return nil, errors.New("muster: OpenStream needs the context of a handler")
 	}
+	if err := checkCallOptions(true, options...); err != nil {
+		return nil, err
+	}
 	return call.peer.openStream(ctx, call.nested(service, body).with(options...))
 }
 

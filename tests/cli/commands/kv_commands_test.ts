@@ -165,7 +165,7 @@ Deno.test("kv commands print the same data as JSON and as text", async () => {
   assertEquals(out.split("\n").length > 9, true);
   const refused: [transaction: string, says: string][] = [
     ["[]", "A transaction must be a JSON object"],
-    ['{"than":[]}', 'A transaction has "if", "then" and "else", not "than"'],
+    ['{"than":[]}', 'Unknown field "than" in transaction (known: type, if, then, else)'],
   ];
   for (const [transaction, says] of refused) {
     const { code, err } = await runWith(["kv", "txn", transaction], state({}).answer);

@@ -31,6 +31,28 @@ Deno.test("kv import and kv export", (test) =>
       assert(await Deno.readTextFile(`${file}.out`) === text);
     });
 
+    await test.step("entries of Consul and etcd are decoded, or refused if lossy", async () => {
+      const consul = { key: "from/consul", flags: 0, value: "w6k=" };
+      const etcd = { key: btoa("from/etcd"), create_revision: 2, mod_revision: 2, version: 1 };
+      const importing = async (...entries: unknown[]) => {
+        await Deno.writeTextFile(file, entries.map((each) => JSON.stringify(each)).join("\n"));
+        return await kv(["import", file]);
+      };
+      assertEquals((await importing(consul, etcd)).out, "imported 2 keys");
+      const { entries } = await node.kv.list("from/");
+      assertEquals(entries.map(({ value }) => value), ["é", ""]);
+      const refusals: [unknown, string][] = [
+        [[consul], "jq -c '.[]'"],
+        [{ header: {}, kvs: [etcd] }, "jq -c '.kvs[]'"],
+        [{ ...consul, flags: 42 }, ".flags = 0"],
+        [{ ...consul, value: "/w==" }, "not UTF-8"],
+        [{ ...etcd, lease: 7 }, "has a lease"],
+      ];
+      for (const [entry, part] of refusals) {
+        assertStringIncludes((await importing(entry)).err, part);
+      }
+    });
+
     await test.step("an export is a snapshot, unless it is live", async () => {
       for (const flags of [[], ["--live"]]) {
         await node.kv.delete("n/late");

@@ -18,9 +18,11 @@ const held = new Map();
 const operations = {
   ...queueOperations(cluster),
   call: (service, body) => cluster.call(service, body),
+  "call-with": (service, options) => cluster.call(service, null, options),
   get: (key) => kv.get(key),
   put: async (key, value, lease) => (await kv.put(key, value, { lease })).revision,
   delete: (key) => kv.delete(key),
+  "delete-prefix": (prefix) => kv.delete({ prefix }),
   async list(prefix, after) {
     const { entries, more } = await kv.list(prefix, { after });
     const keys = entries.map(({ key }) => key);
@@ -71,7 +73,7 @@ createInterface({ input: process.stdin }).on("line", async (line) => {
   const { id, do: name, arguments: given } = JSON.parse(line);
   const answer = await operations[name](...given).then(
     (result) => ({ result }),
-    (error) => ({ error }),
+    (error) => ({ error: error.code ? error : { code: "NATIVE", message: error.message } }),
   );
   console.log(JSON.stringify({ id, ...answer }));
 }).on("close", () => cluster.close());

@@ -45,9 +45,11 @@ def lock(name, ttl_ms, wait_ms=None):
 OPERATIONS = {
     **queue_operations(client),
     "call": client.call,
+    "call-with": lambda service, options: client.call(service, **options),
     "get": get,
     "put": lambda key, value, lease=None: kv.put(key, value, lease=lease),
     "delete": kv.delete,
+    "delete-prefix": lambda prefix: kv.delete(prefix=prefix),
     "list": lambda prefix: [entry.key for entry in kv.list(prefix)],
     "cas": lambda key, revision, value: kv.compare_and_set(key, value, revision=revision),
     "transaction": transaction,

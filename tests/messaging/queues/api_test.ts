@@ -154,8 +154,8 @@ for (const where of ["node", "client"]) {
       const mistakes: [unknown, object, string][] = [
         [1, { delay: 5 }, '"delayMs"?'],
         [1, { priority: 10 }, "0 to 9"],
-        [1, { at: 1, delayMs: 1 }, "either"],
-        [1, { at: Date.now() * 1_000 }, "366 days"],
+        [1, { at: 0, delayMs: 1 }, "either"],
+        [1, { at: Date.now() * 2 }, "366 days"],
         [undefined, {}, '"body" is missing'],
         [1n, {}, "not JSON"],
         ["x".repeat(524_288), {}, "the limit is 524288"],

@@ -184,7 +184,7 @@ Deno.test("after a stall, only the put that is refused is in doubt", async () =>
   await wait(Promise.all([queue.put("a"), queue.put("b")]));
   cluster.member(1).process.pause();
   const puts = [0, 1, 2, 3, 4, 5, 6].map((n) =>
-    queue.put(n, n === 1 ? { at: 2 ** 50 } : {})
+    queue.put(n, n === 1 ? { at: 2 ** 45 } : {})
       .then(() => "ok", ({ code, details }) => `${code} ${details?.outcome}`)
   );
   assertEquals(

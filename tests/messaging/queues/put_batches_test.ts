@@ -29,7 +29,7 @@ async function compare(node: Node): Promise<void> {
       body: `${n} ${"x".repeat(oneIn(8) ? 500 : 0)}`,
       ...seed % 2 === 0 && seed > 0 && { key: "k" },
       ...seed >= WITH_IDS && oneIn(5) && { id: `${randomBelow(random, 6)}` },
-      ...seed > 2 && oneIn(20) && { at: 2 ** 50 },
+      ...seed > 2 && oneIn(20) && { at: 2 ** 45 },
     }));
     const requests: QueueRequest[] = [];
     const client = new QueueClient(systemPorts(), {

@@ -1,4 +1,4 @@
-import type { Clock, Json, JsonObject, Millis } from "../../../base/core/mod.ts";
+import type { Clock, Json, JsonObject, Millis, OptionNames } from "../../../base/core/mod.ts";
 import type {
   Command,
   GetResult,
@@ -29,6 +29,13 @@ export interface AskOptions {
   /** The W3C trace context: see `CallOptions`. */
   traceparent?: string | undefined;
 }
+
+/** The keys of {@linkcode AskOptions}. */
+export const ASK_OPTIONS: OptionNames<AskOptions> = {
+  signal: true,
+  timeoutMs: true,
+  traceparent: true,
+};
 
 /** Executes a command. */
 export interface ApplyRequest {

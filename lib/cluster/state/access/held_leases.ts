@@ -1,4 +1,5 @@
 import {
+  checkOptions,
   checkSignal,
   ClusterError,
   LEADER_WAIT_MS,
@@ -40,6 +41,13 @@ export class HeldLeases {
 
   /** See `Node.lock`. */
   async lock(name: string, options: LockOptions = {}, evict?: EvictClaims): Promise<Lock> {
+    checkOptions("lock", options, {
+      ttlMs: true,
+      marginMs: true,
+      wait: true,
+      timeoutMs: true,
+      signal: true,
+    });
     let waiting = 0;
     const onGranted = ({ id }: HeldLease) => void this.#waiting.add(waiting = id);
     const acquire = (signal: AbortSignal) =>

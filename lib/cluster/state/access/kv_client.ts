@@ -1,11 +1,21 @@
 import {
+  checkOptions,
   copyToSend,
   type Json,
+  type OptionAdvice,
+  type OptionNames,
   RequestYielder,
   type Sendable,
   WATCH_POLL_MS,
 } from "../../../base/core/mod.ts";
-import type { AskOptions, StateEngine, WatchBatch, WatchOutcome, WatchRequest } from "./engine.ts";
+import {
+  ASK_OPTIONS,
+  type AskOptions,
+  type StateEngine,
+  type WatchBatch,
+  type WatchOutcome,
+  type WatchRequest,
+} from "./engine.ts";
 import { errorOf, resultOf } from "./outcomes.ts";
 import type {
   Command,
@@ -36,6 +46,21 @@ export interface ListKeysOptions extends ReadKeyOptions {
   /** Starts after this key, the last of the previous page. */
   after?: string;
 }
+
+const GET_OPTIONS: OptionNames<ReadKeyOptions> = { revision: true, stale: true, ...ASK_OPTIONS };
+const LIST_OPTIONS: OptionNames<ListKeysOptions> = { limit: true, after: true, ...GET_OPTIONS };
+const PUT_OPTIONS: OptionNames<{ lease?: number } & AskOptions> = { lease: true, ...ASK_OPTIONS };
+const PUT_ADVICE: OptionAdvice = [
+  [
+    /^(ttl|expir|[ep]x$)/i,
+    "a key ends with its lease: await lease(ttlMs), then { lease: lease.id }",
+  ],
+  [/revision|version|^(if|prev|expect|absent|cas$|nx$)/i, "for a condition, use compareAndSet"],
+];
+const DELETE_ADVICE: OptionAdvice = [
+  [/prefix|recurs/i, "pass { prefix } in place of the key"],
+  [/revision|version/i, "for a condition, use transaction"],
+];
 
 /**
  * The cluster's consistent key-value store, with revisions as in etcd v3.
@@ -137,6 +162,7 @@ class EngineKvClient implements KvClient {
     key: string,
     options: ReadKeyOptions = {},
   ): Promise<KeyValue<Value> | undefined> {
+    checkOptions("kv.get", options, GET_OPTIONS);
     const { signal, timeoutMs, traceparent, ...where } = options;
     const about = this.#timed({ signal, timeoutMs, traceparent });
     const answer = await this.#ask((engine) => engine.get({ op: "get", key, ...where }, about));
@@ -148,6 +174,7 @@ class EngineKvClient implements KvClient {
     prefix: string,
     options: ListKeysOptions = {},
   ): Promise<{ entries: KeyValue<Value>[]; more: boolean }> {
+    checkOptions("kv.list", options, LIST_OPTIONS);
     const { signal, timeoutMs, traceparent, ...where } = options;
     const about = this.#timed({ signal, timeoutMs, traceparent });
     const answer = await this.#ask((engine) =>
@@ -160,8 +187,10 @@ class EngineKvClient implements KvClient {
   async put<Value = Json>(
     key: string,
     value: Value,
-    { lease, ...options }: { lease?: number } & AskOptions = {},
+    given: { lease?: number } & AskOptions = {},
   ): Promise<{ revision: number; version: number }> {
+    checkOptions("kv.put", given, PUT_OPTIONS, PUT_ADVICE);
+    const { lease, ...options } = given;
     const put = { type: "put", key, value: copyToSend(value as Json) } as const;
     const command = lease === undefined ? put : { ...put, lease };
     const outcome = await this.#ask((engine) => engine.apply(command, this.#timed(options)));
@@ -170,7 +199,8 @@ class EngineKvClient implements KvClient {
   }
 
   async delete(what: string | { prefix: string }, options: AskOptions = {}): Promise<number> {
-    const command = { type: "delete", ...selectorOf(what) } as const;
+    checkOptions("kv.delete", options, ASK_OPTIONS, DELETE_ADVICE);
+    const command = { type: "delete", ...selectorOf("kv.delete", what) } as const;
     const outcome = await this.#ask((engine) => engine.apply(command, this.#timed(options)));
     return resultOf(outcome).deleted;
   }
@@ -181,6 +211,10 @@ class EngineKvClient implements KvClient {
     value: Value,
     options: AskOptions = {},
   ): Promise<CompareAndSetResult> {
+    checkOptions("kv.compareAndSet", options, ASK_OPTIONS, [[
+      /^lease$/,
+      "use transaction, whose put takes a lease",
+    ]]);
     return resultOf(await this.apply({ type: "cas", key, expect, value: value as Json }, options));
   }
 
@@ -188,6 +222,7 @@ class EngineKvClient implements KvClient {
     transaction: Omit<Transaction, "type">,
     options: AskOptions = {},
   ): Promise<TransactionResult> {
+    checkOptions("kv.transaction", options, ASK_OPTIONS);
     return resultOf(await this.apply({ type: "transaction", ...transaction }, options));
   }
 
@@ -195,8 +230,9 @@ class EngineKvClient implements KvClient {
     what: string | { prefix: string },
     options: { fromRevision?: number; signal?: AbortSignal } = {},
   ): AsyncGenerator<WatchBatch<Value>, void, void> {
+    checkOptions("kv.watch", options, { fromRevision: true, signal: true });
     const { signal } = options;
-    const selector = selectorOf(what);
+    const selector = selectorOf("kv.watch", what);
     let { fromRevision } = options;
     let skip = 0;
     /** The events received so far of a revision that is split across replies. */
@@ -230,14 +266,20 @@ class EngineKvClient implements KvClient {
   }
 
   async apply<C extends Command>(command: C, options: AskOptions = {}): Promise<OutcomeOf<C>> {
+    checkOptions("kv.apply", options, ASK_OPTIONS);
     return copyOf(
       await this.#ask((engine) => engine.apply(copyToSend(command), this.#timed(options))),
     );
   }
 }
 
-function selectorOf(what: string | { prefix: string }): { key: string } | { prefix: string } {
-  return typeof what === "string" ? { key: what } : { prefix: what.prefix };
+function selectorOf(
+  method: string,
+  what: string | { prefix: string },
+): { key: string } | { prefix: string } {
+  if (typeof what === "string") return { key: what };
+  checkOptions(`the selector of ${method}`, what, { prefix: true });
+  return { prefix: what.prefix };
 }
 
 function copyOf<T>(json: T): T {

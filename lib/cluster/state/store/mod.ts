@@ -127,6 +127,7 @@
  * | transactions                                 | `transaction.ts`                           |
  * | a command's effect on keys stored in etcd    | `evaluate.ts`                              |
  * | versions of keys, their order and history    | `key_value.ts`, `ordered_keys.ts`, `key_history.ts`, `change_log.ts` |
+ * | what is refused before the log               | `admission.ts`                             |
  * | validation of keys and values                | `checks.ts`, `json_value.ts`               |
  * | watches                                      | `watches.ts`                               |
  * | expiry of leases and sessions                | `lessor.ts`                                |
@@ -162,6 +163,7 @@ export type { Deletion, KeyChange, StoredPut } from "./key_history.ts";
 export { type CapturedVersions, type History, KeySpace, type Page, pageOf } from "./key_space.ts";
 export { type ExpiryAlive, Lessor, type LessorInput, type ProposeExpire } from "./lessor.ts";
 export { LOCK_PREFIX, lockKey, lockOf } from "./lock_table.ts";
+export { refusalOf } from "./admission.ts";
 export { bad, checkKey, checkPut, CommandError, RESERVED_PREFIX } from "./checks.ts";
 export { HIGHEST_REVISION } from "./replicated_keys.ts";
 export type { CommandRule, ReplicatedTable, TableKind } from "./replicated_table.ts";

@@ -37,6 +37,7 @@ import {
   type OwnedLease,
   PROTOCOL_1_TABLES,
   type ReadOutcome,
+  refusalOf,
   type TableKind,
 } from "../../../cluster/state/store/mod.ts";
 import { KeyCommands } from "./commands.ts";
@@ -253,7 +254,7 @@ export class EtcdEngine implements StateEngine {
         bad(known === undefined ? `Unknown command "${type}"` : `Clients cannot request "${type}"`),
       );
     }
-    const parsed = PROTOCOL_1_TABLES.parse(command, undefined);
+    const parsed = refusalOf(command) ?? PROTOCOL_1_TABLES.parse(command, undefined);
     if (parsed instanceof CommandError) return this.#unread(parsed);
     const outcome = await this.#sent.answered(
       this.#owners.apply(command, caller, (own) => this.#do(own, caller)),

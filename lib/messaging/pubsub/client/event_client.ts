@@ -1,5 +1,6 @@
 import {
   checkCallback,
+  checkOptions,
   checkSignal,
   type Clock,
   ClusterError,
@@ -84,6 +85,7 @@ export class EventClient implements EventAccess {
     options: SubscribeOptions = {},
   ): Promise<Subscription<Body>> {
     if (typeof handler === "object") return await this.subscribe(pattern, undefined, handler);
+    checkOptions("subscribe", options, { group: true, onLost: true, signal: true });
     checkName("pattern", pattern);
     if (options.group !== undefined) checkName("group", options.group);
     return await this.open({ pattern, group: options.group }, handler, options);

@@ -1,4 +1,11 @@
-import { CALL_TIMEOUT_MS, ClusterError, type Millis } from "../../../base/core/mod.ts";
+import {
+  CALL_TIMEOUT_MS,
+  checkOptions,
+  ClusterError,
+  type Millis,
+  type OptionAdvice,
+  type OptionNames,
+} from "../../../base/core/mod.ts";
 import { checkCall } from "../../../base/rpc/mod.ts";
 import {
   BACKLOG_CHARACTERS,
@@ -9,6 +16,9 @@ import {
   REQUEST_EVENTS,
 } from "../fanout/mod.ts";
 import type { PublishOptions } from "./api.ts";
+
+const PUBLISH_OPTIONS: OptionNames<PublishOptions> = { timeoutMs: true, traceparent: true };
+const PUBLISH_ADVICE: OptionAdvice = [[/^wait$/, "use publishAndWait"]];
 
 /** Events that are published together. */
 export interface Publication {
@@ -61,6 +71,7 @@ export class Publisher {
 
   /** Queues an event, or throws. The promise can only reject if `isAwaited`. */
   add(topic: string, body: unknown, isAwaited: boolean, options?: PublishOptions): Promise<void> {
+    checkOptions("publish", options, PUBLISH_OPTIONS, PUBLISH_ADVICE);
     const event = this.#encoder.encode(topic, body);
     const { bytes } = event;
     if (this.#bytes >= BACKLOG_CHARACTERS) {

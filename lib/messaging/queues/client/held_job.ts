@@ -1,4 +1,10 @@
-import { ClusterError, type Json, type Millis } from "../../../base/core/mod.ts";
+import {
+  checkNoOptions,
+  checkOptions,
+  ClusterError,
+  type Json,
+  type Millis,
+} from "../../../base/core/mod.ts";
 import { sendableJobResult } from "../../../base/rpc/mod.ts";
 import type {
   ChildOutcome,
@@ -175,6 +181,7 @@ export class HeldJob implements Job {
   }
 
   step<T>(name: string, action: () => T | Promise<T>, options: StepOptions = {}): Promise<T> {
+    checkOptions("step", options, { attempts: true, backoffMs: true });
     return this.#stepsOfRun.step(String(name), action, options) as Promise<T>;
   }
 
@@ -184,14 +191,17 @@ export class HeldJob implements Job {
 
   waitFor<T = Json>(
     name: string,
-    { signal = name, timeoutMs }: WaitOptions = {},
+    options: WaitOptions = {},
   ): Promise<{ value: T } | null> {
+    checkOptions("waitFor", options, { signal: true, timeoutMs: true });
+    const { signal = name, timeoutMs } = options;
     return this.#stepsOfRun.waitFor(String(name), signal, timeoutMs) as Promise<
       { value: T } | null
     >;
   }
 
-  children(name: string, jobs: readonly ChildJob[]): Promise<ChildOutcome[]> {
+  children(name: string, jobs: readonly ChildJob[], extra?: unknown): Promise<ChildOutcome[]> {
+    checkNoOptions("children", extra, "set them on each job");
     return this.#stepsOfRun.children(String(name), jobs as ChildJob[]);
   }
 
@@ -207,7 +217,9 @@ export class HeldJob implements Job {
     return this.#save({ progress });
   }
 
-  done(result: Json = null, { then }: { then?: JobEffects } = {}): Promise<void> {
+  done(result: Json = null, options: { then?: JobEffects } = {}): Promise<void> {
+    checkOptions("done", options, { then: true });
+    const { then } = options;
     const { queue, token } = this;
     return this.#once(async () => {
       if (then === undefined) return await this.#holder.settle(this.doneWith(result));
@@ -224,11 +236,14 @@ export class HeldJob implements Job {
     return this.#once(() => this.#complete(request));
   }
 
-  fail(error: unknown = "The handler failed"): Promise<void> {
+  fail(error: unknown = "The handler failed", extra?: unknown): Promise<void> {
+    checkNoOptions("fail", extra, "to choose the delay, use release({ delayMs })");
     return this.#giveUp(error, { token: this.token, action: "fail", error: errorText(error) });
   }
 
-  release({ delayMs = 0 }: { delayMs?: Millis } = {}): Promise<void> {
+  release(options: { delayMs?: Millis } = {}): Promise<void> {
+    checkOptions("release", options, { delayMs: true });
+    const { delayMs = 0 } = options;
     return this.#giveUp(undefined, { token: this.token, action: "release", delayMs });
   }
 

@@ -1,4 +1,5 @@
 import {
+  checkOptions,
   ClusterError,
   DRAIN_MS,
   type Millis,
@@ -82,7 +83,9 @@ export class JobWorker implements QueueWorker, SessionOwner {
     for (const session of this.#sessions) session.schedule();
   }
 
-  async close({ timeoutMs = DRAIN_MS }: { timeoutMs?: Millis } = {}): Promise<void> {
+  async close(options: { timeoutMs?: Millis } = {}): Promise<void> {
+    checkOptions("close", options, { timeoutMs: true });
+    const { timeoutMs = DRAIN_MS } = options;
     const { clock } = this.requester;
     this.#closing.abort();
     for (const session of this.#sessions) {

@@ -1,5 +1,7 @@
 import {
   checkCallback,
+  checkNoOptions,
+  checkOptions,
   ClusterError,
   DRAIN_MS,
   isInteger,
@@ -9,7 +11,7 @@ import {
   readListing,
   sleep,
 } from "../../../base/core/mod.ts";
-import type { AskOptions } from "../../../cluster/state/access/mod.ts";
+import { ASK_OPTIONS, type AskOptions } from "../../../cluster/state/access/mod.ts";
 import {
   BATCH_JOBS,
   type EnqueuedJob,
@@ -55,12 +57,17 @@ export class QueueClient implements QueueAccess {
     this.#requester = new Requester(ports, engine, timeoutMs);
   }
 
-  queue<Body = Json>(queue: string): Queue<Body> {
+  queue<Body = Json>(queue: string, extra?: unknown): Queue<Body> {
+    checkNoOptions("queue", extra, "pass them to its create()");
     const requester = this.#requester;
     const putMany = async (
       jobs: readonly unknown[],
       options?: AskOptions,
     ): Promise<EnqueuedJob[]> => {
+      checkOptions("putMany", options, ASK_OPTIONS, [[
+        /^(id|key|priority|delay|at$|ttl|group)/,
+        "set it on each job",
+      ]]);
       const requestId = requester.nextId();
       return (await requester.ask({ op: "put", queue, jobs: jobs as NewJob[], requestId }, options))
         .jobs;
@@ -72,8 +79,13 @@ export class QueueClient implements QueueAccess {
       show: () => requester.ask({ op: "show", queue }),
       pause: () => requester.ask({ op: "pause", queue }),
       resume: () => requester.ask({ op: "resume", queue }),
-      delete: async (options) => (await requester.ask({ ...options, op: "delete", queue })).count,
-      put: async (body, { signal, timeoutMs, traceparent, ...options } = {}) => {
+      delete: async (options) => {
+        checkOptions("delete", options);
+        return (await requester.ask({ ...options, op: "delete", queue })).count;
+      },
+      put: async (body, given = {}) => {
+        checkOptions("put", given);
+        const { signal, timeoutMs, traceparent, ...options } = given;
         const job = { ...options, body } as NewJob;
         if ((signal ?? timeoutMs ?? traceparent) === undefined) {
           return await requester.put(queue, job);
@@ -83,26 +95,38 @@ export class QueueClient implements QueueAccess {
       putMany,
       result: (id: string, options: AskOptions = {}) => this.#result(queue, id, options),
       job: (id) => requester.ask({ op: "job", queue, id }),
-      peek: (options) => requester.ask({ ...options, op: "peek", queue }),
+      peek: async (options) => {
+        checkOptions("peek", options);
+        return await requester.ask({ ...options, op: "peek", queue });
+      },
       steps: (id) => this.#steps(queue, id),
       timeline: (id) => requester.ask({ op: "timeline", queue, id }),
-      signal: (id, name, value = null, { id: signalId, ...options } = {}) => {
+      signal: async (id, name, value = null, given = {}) => {
+        checkOptions("signal", given, { id: true, ...ASK_OPTIONS });
+        const { id: signalId, ...options } = given;
         const fields = { queue, id, name, value: value as Json, requestId: requester.nextId() };
-        return requester.ask(
+        return await requester.ask(
           { op: "signal", ...fields, ...signalId !== undefined && { signalId } },
           options,
         );
       },
-      rerun: async (id, options) =>
-        (await requester.ask({ ...options, op: "rerun", queue, id, requestId: requester.nextId() }))
-          .id,
-      cancel: async (id, { kill } = {}) =>
-        (await requester.ask({ op: "cancel", queue, id, ...kill && { kill } })).state,
+      rerun: async (id, options) => {
+        checkOptions("rerun", options);
+        const requestId = requester.nextId();
+        return (await requester.ask({ ...options, op: "rerun", queue, id, requestId })).id;
+      },
+      cancel: async (id, options = {}) => {
+        checkOptions("cancel", options, { kill: true });
+        const { kill } = options;
+        return (await requester.ask({ op: "cancel", queue, id, ...kill && { kill } })).state;
+      },
       retry: (filter = { state: "dead" }) => this.#inBatches({ op: "retry", queue }, filter),
       move: (to, filter) => this.#inBatches({ op: "move", queue, to }, filter),
       purge: (filter) => this.#inBatches({ op: "purge", queue }, filter),
-      work: (handler, { concurrency = 1, onError, onFailure } = {}) => {
+      work: (handler, options = {}) => {
         checkCallback("handler", handler);
+        checkOptions("work", options, { concurrency: true, onError: true, onFailure: true });
+        const { concurrency = 1, onError, onFailure } = options;
         if (onError !== undefined) checkCallback("onError", onError);
         if (onFailure !== undefined) checkCallback("onFailure", onFailure);
         if (!isInteger(concurrency, 1, BATCH_JOBS)) {
@@ -121,6 +145,7 @@ export class QueueClient implements QueueAccess {
   }
 
   async queues(options?: AskOptions): Promise<QueueInfo[]> {
+    checkOptions("queues", options, ASK_OPTIONS);
     const { queues } = await readListing(
       "queues",
       (page) => this.#requester.ask({ op: "list", ...page }, options),
@@ -128,7 +153,8 @@ export class QueueClient implements QueueAccess {
     return queues;
   }
 
-  schedule(name: string): Schedule {
+  schedule(name: string, extra?: unknown): Schedule {
+    checkNoOptions("schedule", extra, "pass them to its set()");
     const requester = this.#requester;
     return {
       name,
@@ -142,6 +168,7 @@ export class QueueClient implements QueueAccess {
   }
 
   async schedules(options?: AskOptions): Promise<ScheduleInfo[]> {
+    checkOptions("schedules", options, ASK_OPTIONS);
     const { schedules } = await readListing(
       "schedules",
       (page) => this.#requester.ask({ op: "schedule-list", ...page }, options),
@@ -196,15 +223,17 @@ export class QueueClient implements QueueAccess {
   async #result(
     queue: string,
     id: string,
-    { timeoutMs = Infinity, signal }: AskOptions,
+    options: AskOptions,
   ): Promise<Json> {
+    checkOptions("result", options, ASK_OPTIONS);
+    const { timeoutMs = Infinity, signal } = options;
     const { clock } = this.#requester;
     const deadline = clock.now() + timeoutMs;
     do {
       const waitMs = Math.max(0, Math.ceil(Math.min(MAX_WAIT_MS, deadline - clock.now())));
       try {
-        const options = { signal, timeoutMs: waitMs + POLL_MARGIN_MS };
-        const job = await this.#requester.ask({ op: "result", queue, id, waitMs }, options);
+        const poll = { signal, timeoutMs: waitMs + POLL_MARGIN_MS };
+        const job = await this.#requester.ask({ op: "result", queue, id, waitMs }, poll);
         if (job.state === "done") return job.result ?? null;
         if (job.state === "dead" || job.state === "cancelled") throw jobFailed(job);
       } catch (error) {
@@ -223,6 +252,11 @@ export class QueueClient implements QueueAccess {
     request: QueueRequest<"retry" | "move" | "purge">,
     filter: JobFilter,
   ): Promise<number> {
+    checkOptions<Partial<Record<"ids" | "state" | "onProgress", unknown>>>(request.op, filter, {
+      ids: true,
+      state: true,
+      onProgress: true,
+    });
     const { onProgress, ...selection } = { ...filter } as Extract<JobFilter, { state: string }>;
     let count = 0;
     for (let total = Infinity; count < total;) {

@@ -1,4 +1,5 @@
 import {
+  badRequest,
   ClusterError,
   isNonEmptyString,
   type Json,
@@ -30,9 +31,11 @@ import {
   BATCH_JOBS,
   BODY_BYTES,
   BODY_DEPTH,
+  EARLIEST_TIME_MS,
   ID_CHARACTERS,
   JOB_ERROR_CHARACTERS,
   JOB_LOG_LINE_CHARACTERS,
+  LATEST_TIME_MS,
   MAX_DELAY_MS,
   MAX_JOBS,
   MAX_RUN_MS,
@@ -95,12 +98,43 @@ export const body: Shape<Json> = json(BODY_BYTES);
 export const result: Shape<Json> = json(RESULT_BYTES);
 /** The size of a batch. */
 export const limit: Shape<number> = integer(1, BATCH_JOBS);
-const duration = integer(0, MAX_DELAY_MS);
+const duration = period(0);
 const priority = integer(0, 9);
 const queue = name;
 const token = id;
 const concurrency = nullable(integer(1, 1_000_000));
 const rate = nullable(object({ limit: integer(1, 1e9), perMs: integer(1, MAX_DELAY_MS) }));
+
+/** A duration in milliseconds. */
+function period(minimum: number): Shape<number> {
+  const check = integer(minimum, MAX_DELAY_MS);
+  return shape({ ...check.schema }, (value, field) => {
+    if (typeof value === "number" && value >= EARLIEST_TIME_MS && value < LATEST_TIME_MS) {
+      throw badRequest(`"${field}" is a duration, but ${value} ms looks like a time since 1970`);
+    }
+    check(value, field);
+  });
+}
+
+const natural = integer(0);
+
+/** Milliseconds since 1970, and no number that more likely has another unit. 0 is "long ago". */
+export const time: Shape<number> = shape({ ...natural.schema }, (value, field) => {
+  const misreading = misreadingOf(value);
+  if (misreading === undefined) return natural(value, field);
+  throw badRequest(`"${field}" must be in milliseconds since 1970, but ${misreading}`);
+});
+
+function misreadingOf(time: unknown): string | undefined {
+  if (typeof time === "string") return "it is a string: of a Date, pass getTime()";
+  if (typeof time !== "number" || time <= 0) return undefined;
+  if (time >= LATEST_TIME_MS) return `${time} looks like microseconds or nanoseconds`;
+  if (time >= EARLIEST_TIME_MS) return undefined;
+  // In seconds, a smaller number would be before 2001.
+  return time >= 1e9
+    ? `${time} looks like a time in seconds: multiply it by 1000`
+    : `${time} looks like a duration: count it from the current time`;
+}
 
 function text(minLength: number, maxLength: number): Shape<string> {
   return expect(
@@ -184,13 +218,13 @@ export const options: Shape<Partial<QueueOptions>> = object(
 
 /** A job with these fields and its options. */
 export function job<Required>(required: Fields<Required>): Shape<NoInfer<Required & JobOptions>> {
-  const ttlMs = integer(1, MAX_DELAY_MS);
+  const ttlMs = period(1);
   const optional = {
     id,
     key: id,
     priority,
     delayMs: duration,
-    at: integer(0),
+    at: time,
     ttlMs,
     group: id,
     reuseId: boolean,

@@ -32,6 +32,7 @@ import {
   settle,
   signalName,
   stepName,
+  time,
   writes,
 } from "./fields.ts";
 import { MAX_WAIT_MS, PROGRESS_BYTES } from "./limits.ts";
@@ -242,7 +243,7 @@ export const QUEUE_OPERATIONS = {
       state: oneOf("ready", "delayed", "waiting", "running", "dead", "done", "cancelled"),
       after: id,
       limit,
-      since: integer(0),
+      since: time,
       reverse: boolean,
     }),
     reply: reply<JobPage>("`{jobs, next}`"),

@@ -1,5 +1,7 @@
 import {
   checkCallback,
+  checkNoOptions,
+  checkOptions,
   type Clock,
   ClusterError,
   type Json,
@@ -14,6 +16,7 @@ import {
   type CallOptions,
   CallTracker,
   checkBody,
+  checkCallOptions,
   sendableJobResult,
   unsendable,
 } from "../../../base/rpc/mod.ts";
@@ -125,6 +128,12 @@ export class Initiator implements TransactionAccess {
     options: TransactOptions = {},
   ): Promise<TransactResult<Value>> {
     checkCallback("transaction function", work);
+    checkOptions("transact", options, {
+      timeoutMs: true,
+      idempotencyId: true,
+      deferLog: true,
+      traceparent: true,
+    });
     const { timeoutMs = TX_TIMEOUT_MS, idempotencyId, deferLog, traceparent } = options;
     const ask = <Request extends TxRequest>(request: Request, withinMs = TX_STEP_MS) =>
       this.#channel.ask(request, withinMs, traceparent) as Promise<TxReply<Request>>;
@@ -217,6 +226,7 @@ class OpenTransaction implements DistributedTransaction {
     given: CallOptions = {},
   ): Promise<Reply> {
     this.#checkOpen();
+    checkCallOptions(given);
     const { tx = this.#defaults.tx, traceparent = this.#defaults.traceparent } = given;
     const call = () => this.#channel.call(service, body as Json, { ...given, tx, traceparent });
     return await (tx === null ? call() : this.#calls.track(service, call)) as Reply;
@@ -226,16 +236,23 @@ class OpenTransaction implements DistributedTransaction {
     this.#add("if", condition);
   }
 
-  put(key: string, value: unknown): void {
+  put(key: string, value: unknown, extra?: unknown): void {
+    checkNoOptions("tx.put", extra, "for a condition, use tx.compare");
     this.#add("keys", { type: "put", key, value });
   }
 
-  delete(key: string): void {
+  delete(key: string, extra?: unknown): void {
+    checkNoOptions("tx.delete", extra, "for a condition, use tx.compare");
     this.#add("keys", { type: "delete", key });
   }
 
   queue(queue: string): { put(body: unknown, options?: JobOptions): void } {
-    return { put: (body = null, options) => this.#add("jobs", { ...options, queue, body }) };
+    return {
+      put: (body = null, options) => {
+        checkOptions("put", options);
+        this.#add("jobs", { ...options, queue, body });
+      },
+    };
   }
 
   done({ queue, token }: Pick<Job, "queue" | "token">, result?: unknown): void {

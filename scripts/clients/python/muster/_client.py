@@ -16,6 +16,7 @@ from ._events import Subscription
 from ._kv import KV
 from ._lease import LEASE_TTL_S, Lease
 from ._lock import Lock, acquire_lock
+from ._options import check_call_options
 from ._participant import Participant, ParticipantHooks
 from ._peer import MAX_CALL_S, Handlers, publication
 from ._queue import Queue, Schedule, queue_request
@@ -74,6 +75,7 @@ class Client:
         Options: `node`, the member to serve it; `key`, which routes equal keys to one member;
         `idempotent`, to let the cluster retry it; `cancelled`, a `Cancellation`.
         """
+        check_call_options(options, "cancelled")
         cancelled = options.pop("cancelled", None)
         message = {"type": "call", "service": service, "body": body, **options}
         return self.ask({**self._session().call_fields, **message}, timeout, cancelled)
@@ -86,6 +88,7 @@ class Client:
         Takes the options of `call`, and `idle`: the seconds without a chunk after which the stream
         fails (default 30; 0 for no limit).
         """
+        check_call_options(options, "cancelled", "idle")
         session = self._session()
         deadline = session.deadline(timeout, options.pop("cancelled", None))
         message = {"type": "call", "service": service, "body": body, **options}

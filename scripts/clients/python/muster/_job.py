@@ -14,6 +14,7 @@ from ._errors import ClusterError, error_from, error_text
 from ._job_run import JobRun, Suspended
 from ._job_writer import JobHolder, JobWriter
 from ._kv import Compare
+from ._options import epoch_milliseconds
 from ._step_records import code_of, job_error_text
 from ._steps import STEP_BACKOFF_S, ChildOutcome, JobSteps, Signal, StepDriver
 
@@ -36,14 +37,12 @@ class NewJob(NamedTuple):
 def job_fields(job: NewJob) -> Message:
     if not isinstance(job, NewJob):
         raise TypeError(f"Expected a muster.NewJob, not {type(job).__name__}")
-    at = job.at.timestamp() if isinstance(job.at, datetime) else job.at
+    at = epoch_milliseconds("at", job.at)
     return {
         "body": job.body,
         **without_none(id=job.id, key=job.key, priority=job.priority, queue=job.queue),
         **without_none(group=job.group, reuseId=job.reuse_id or None),
-        **without_none(
-            delayMs=milliseconds(job.delay), at=milliseconds(at), ttlMs=milliseconds(job.ttl)
-        ),
+        **without_none(delayMs=milliseconds(job.delay), at=at, ttlMs=milliseconds(job.ttl)),
     }
 
 

@@ -22,6 +22,7 @@ from ._errors import (
     log_error,
     unwrap,
 )
+from ._options import check_call_options
 from ._orms import AsyncEnlistment, DjangoEnlistment, blocking_enlistment, django_using
 from ._participant import BRANCH_SERVICE, Branch, Participant
 from ._stream import AsyncStream, Stream, StreamEnd
@@ -129,6 +130,7 @@ class Call:
         self, service: str, body: Any = None, timeout: float | None = None, **options: Any
     ) -> Stream:
         """Opens a stream on behalf of this call; see `Client.stream`."""
+        check_call_options(options, "idle")
         deadline = Deadline(timeout, self.cancelled).narrow(self.deadline - steady_time())
         return self._node.stream(self._nested(service, body, options), deadline)
 
@@ -142,6 +144,7 @@ class Call:
         self, service: str, body: Any = None, timeout: float = MAX_CALL_S, **options: Any
     ) -> Any:
         """Calls another service, with this call's deadline, cancellation, trace and transaction."""
+        check_call_options(options)
         options = self._nested(service, body, options)
         timeout = min(timeout, self.deadline - steady_time())
         deadline = Deadline(timeout, self.cancelled, task_cancellation.get())

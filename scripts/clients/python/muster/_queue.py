@@ -17,6 +17,7 @@ from ._deadline import Cancellation
 from ._errors import ClusterError, log_error
 from ._job import Job, NewJob, job_fields
 from ._job_run import DRAIN_S
+from ._options import epoch_milliseconds
 from ._session import STATE_TIMEOUT_S, Session
 from ._sigterm import SIGTERM_DRAIN
 from ._threads import CoroutineRunner
@@ -208,7 +209,7 @@ class Queue:
         reverse: bool = False,
     ) -> Message:
         """Returns `jobs` without taking them, and `next`: the `after` of the following page."""
-        since_ms = milliseconds(since.timestamp() if isinstance(since, datetime) else since)
+        since_ms = epoch_milliseconds("since", since)
         return self._ask(
             "peek", state=state, limit=limit, after=after, since=since_ms, reverse=reverse or None
         )

@@ -13,6 +13,7 @@ from ._deadline import Deadline
 from ._errors import UNKNOWN, ClusterError
 from ._job import Job, NewJob, job_fields
 from ._kv import Compare, Op
+from ._options import check_call_options
 from ._participant import CallTracker
 from ._session import STATE_TIMEOUT_S, Session
 from ._threads import in_thread
@@ -44,6 +45,7 @@ class Transaction:
 
     def call(self, service: str, body: Any = None, timeout: float = 5, **options: Any) -> Any:
         """Like `Client.call`. If a call starts and fails, the transaction cannot commit."""
+        check_call_options(options, "cancelled")
         deadline = self._session.deadline(timeout, options.pop("cancelled", None))
         message = {**self._defaults, "service": service, "body": body, **options}
         with (self._calls if message["tx"] else CallTracker()).track(service):

@@ -36,6 +36,10 @@ var operations = map[string]func(a arguments) (any, error){
 	"call":   func(a arguments) (any, error) { return client.Call(ctx, a.text(0), a[1]) },
 	"get":    func(a arguments) (any, error) { return client.Get(ctx, a.text(0)) },
 	"delete": func(a arguments) (any, error) { return client.Delete(ctx, a.text(0)) },
+	"call-with": func(a arguments) (any, error) {
+		return client.Call(ctx, a.text(0), nil, a[1].(map[string]any))
+	},
+	"delete-prefix": func(a arguments) (any, error) { return client.DeletePrefix(ctx, a.text(0)) },
 	"put": func(a arguments) (any, error) {
 		if len(a) > 2 {
 			return client.Put(ctx, a.text(0), a[1], muster.WithLease(a.integer(2)))

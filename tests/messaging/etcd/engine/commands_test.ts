@@ -117,7 +117,9 @@ Deno.test("a resent command returns its original result, whatever changed since"
   const done: Outcome[] = [];
   for (const command of numbered) done.push(await first.apply(command));
   assertEquals(done.map(({ ok }) => ok), commands.map(() => true));
-  await kv.delete({ prefix: "" });
+  for (const { key } of (await kv.list("")).entries) {
+    if (!key.startsWith("$")) await kv.delete(key);
+  }
   for (const [at, command] of numbered.entries()) {
     assertEquals(await second.apply(command), done[at], JSON.stringify(command));
   }

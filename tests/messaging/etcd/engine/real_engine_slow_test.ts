@@ -69,7 +69,7 @@ Deno.test(`a user needs no more than the rights to its prefix${WHY_NO_ETCD}`, {
   await eventually("it leads", () => leaderKey.isLeading);
   await leaderKey.resign();
   leaderKey.stop();
-  assertEquals(await kv.delete({ prefix: "" }), 1);
+  assertEquals(await kv.delete({ prefix: "a" }), 1);
 
   const elsewhere = kvClientOf(engines.another(4, "/other/", user));
   const refused = await failureOf(elsewhere.put("a", 1));
