@@ -1,10 +1,12 @@
 /** Tests, on virtual time, when the master starts an hourly backup while members are drained. */
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertRejects } from "@std/assert";
 import { setImmediate } from "node:timers/promises";
 import { BackupsTable } from "../../../lib/hosting/backups/backups_table.ts";
 import { Archives } from "../../../lib/hosting/backups/master/archives/mod.ts";
 import { BackupMaster } from "../../../lib/hosting/backups/master/mod.ts";
+import { backUp } from "../../../lib/hosting/backups/master/run.ts";
 import type { BackupsDependencies } from "../../../lib/hosting/backups/master/session.ts";
+import type { Task } from "../../../lib/hosting/backups/master/tasks.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 
 const MINUTE_MS = 60_000;
@@ -72,4 +74,20 @@ Deno.test("a drain does not postpone the base backup that an archive needs", asy
   } finally {
     Archives.prototype.takeTask = takeTask;
   }
+});
+
+Deno.test("a run waits for a database's move, but not for a restore", async () => {
+  const records = new Map<string, object>([["db", { pause: {} }]]);
+  const calm: boolean[] = [];
+  const until = (isCalm: () => boolean) => {
+    calm.push(isCalm());
+    records.set("db", { pause: { restore: {} } });
+    calm.push(isCalm());
+  };
+  const dependencies = {
+    apps: { records, onMaster: () => ({ driver: { until } }) },
+    table: { read: () => Promise.reject(new Error(`begun after ${calm}`)) },
+  } as unknown as BackupsDependencies;
+  const task = { tell() {} } as unknown as Task;
+  await assertRejects(() => backUp(dependencies, task), Error, "begun after false,true");
 });

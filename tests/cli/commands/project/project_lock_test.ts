@@ -189,6 +189,17 @@ Deno.test("a stopped project starts no cron run", async () => {
   await world.runs("1:v1");
 });
 
+Deno.test("a restart resumes the schedules only of a project that was stopped", async () => {
+  using world = await DeployWorld.of([HOST]);
+  const programs = { app: DAEMON, report: { command: ["app"], cron: "0 0 1 1 *" } };
+  assertRun(await world.deploy({ version: "v1" }, { project: "store", programs }), 0);
+  await world.succeed("stop", "--project", "store");
+  await world.machines.pass(10_000);
+  assertRun(await world.run("restart", "--project", "store"), 0, "its schedule is resumed");
+  await world.succeed("schedule", "pause", "shop/report");
+  assertEquals((await world.succeed("restart", "--project", "store")).includes("resumed"), false);
+});
+
 Deno.test("the variables of the project's flags do not change the plain commands", async () => {
   using world = await startWorld(1);
   const environment = { MUSTER_PROJECT: "store", MUSTER_YES: "1", MUSTER_CANCEL: "1" };
