@@ -130,6 +130,8 @@ export interface ImageRoot {
   readonly files?: readonly ImageFile[];
   /** Real paths that the image lacks, and that become directories with the mode of `/tmp`. */
   readonly temporaryPaths?: readonly string[];
+  /** Real paths that become directories with this owner, group or mode, in octal digits. */
+  readonly directories?: readonly { path: string; uid?: number; gid?: number; mode?: string }[];
   /** Its host name. Default: the host's. */
   readonly hostname?: string;
   /** Its own network. Default: the host's. */

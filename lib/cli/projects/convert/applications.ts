@@ -4,6 +4,7 @@
  */
 import { type JsonObject, messageOf } from "../../../base/core/mod.ts";
 import { foreignSyntaxFaults, readApplication } from "../../../hosting/apps/config/mod.ts";
+import { objectOf } from "../model/mod.ts";
 import { noteSaving } from "./append_only.ts";
 import type { ChosenGroup } from "./choices.ts";
 import type { ConvertedApplication } from "./conversion.ts";
@@ -14,7 +15,7 @@ import { namesOf, networkOf } from "./networks.ts";
 import { type Program, programOf } from "./programs.ts";
 import { type Secrets, SecretValues } from "./secret_values.ts";
 import type { Stack } from "./stack.ts";
-import { sortedEntries, withoutEmpty } from "./values.ts";
+import { fieldOf, sortedEntries, withoutEmpty } from "./values.ts";
 import { backupFieldsOf } from "./volume_backups.ts";
 
 /** Converts one of `groups`, and refuses it if a node would. */
@@ -125,13 +126,16 @@ function applicationOptionsOf(group: Group): JsonObject {
   return chosen;
 }
 
-function volumesOf(group: Group, stack: Stack): JsonObject {
+function volumesOf(group: ChosenGroup, stack: Stack): JsonObject {
   const backups = backupFieldsOf(group, stack);
-  return Object.fromEntries(
-    group.volumes.map((
-      { name, path, fields },
-    ) => [name, { path, ...backups.get(name), ...fields }]),
-  );
+  const liveVolumes = objectOf(fieldOf(stack.liveFiles ?? {}, group.name)?.["volumes"]);
+  return Object.fromEntries(group.volumes.map(({ name, path, fields, owner: localOwner }) => {
+    // Otherwise a deploy from another checkout would be a change.
+    const live = fieldOf(liveVolumes, name);
+    const owner = live === undefined ? localOwner : objectOf(live)["owner"];
+    const hasOwner = group.hasOwners && owner !== undefined && !fields.source;
+    return [name, { path, ...hasOwner && { owner }, ...backups.get(name), ...fields }];
+  }));
 }
 
 function sortedSet(items: readonly string[]): string[] {

@@ -34,6 +34,8 @@ export interface VolumeUse extends Omit<ServiceVolume, "isSeeded"> {
   readonly fields: VolumeFields;
   /** Whether the service may only read it. */
   readonly isReadOnly: boolean;
+  /** The `UID:GID` of the local directory that it replaces. */
+  readonly owner?: string | undefined;
   /** The files that it starts with. */
   readonly seeded?: Mount;
 }
@@ -220,9 +222,9 @@ function convertBind(entry: Entry, stack: Stack): (VolumeUse | Mount)[] {
 
 function convertDirectory(entry: Entry, hasWriter: boolean, stack: Stack): (VolumeUse | Mount)[] {
   const { service: { report }, source, label } = entry;
-  const { kind, relative, isSibling } = localPathOf(stack, source);
+  const { kind, relative, isSibling, owner } = localPathOf(stack, source);
   const hasFiles = kind !== "absent" && kind !== "empty";
-  const volume = volumeOf(entry, "directory");
+  const volume = { ...volumeOf(entry, "directory"), owner };
   if (isInCluster(volume, stack)) {
     const text = `${label} is a volume in the cluster, so its files here are not uploaded`;
     if (hasFiles) report("fact", "volumes", text);
@@ -250,8 +252,8 @@ function requestedVolume(
   stack: Stack,
 ): (VolumeUse | Mount)[] {
   const local = localPathOf(stack, entry.source);
-  const { kind, relative } = local;
-  const volume = volumeOf(entry, "directory", options);
+  const { kind, relative, owner } = local;
+  const volume = { ...volumeOf(entry, "directory", options), owner };
   if (kind === "file" || kind === "other") {
     return refuse(entry, "must be a directory to be a volume");
   }

@@ -138,13 +138,18 @@ export function convertOrRefuse(
 
 function choiceOptionsOf(
   target?: Target,
-): Pick<ConvertOptions, "choices" | "hosts" | "undeployed"> {
+): Pick<ConvertOptions, "choices" | "clusterVersion" | "hosts" | "undeployed"> {
   if (target === undefined) return { choices: {} };
   const { view } = target;
   const stored = view.apps.flatMap(({ name, choices }) => choices ? [[name, choices]] : []);
   const undeployed = view.apps.filter(({ live, volumes }) => !live && volumes.length > 0)
     .map(({ name }) => name);
-  return { choices: Object.fromEntries(stored), hosts: hostsOf(target), undeployed };
+  return {
+    choices: Object.fromEntries(stored),
+    clusterVersion: view.clusterVersion,
+    hosts: hostsOf(target),
+    undeployed,
+  };
 }
 
 /** The members that can get a new application. */

@@ -9,6 +9,8 @@ export interface Mounts {
   readonly volumesFrom: readonly { readonly service: string; readonly isReadOnly: boolean }[];
   /** The paths in `tmpfs`, without their options. */
   readonly tmpfs: readonly string[];
+  /** The `uid`, `gid` and `mode` of each tmpfs that has any, as a program's `directories`. */
+  readonly tmpfsAccess: JsonObject;
   readonly configs: readonly FileEntry[];
   readonly secrets: readonly FileEntry[];
 }
@@ -56,9 +58,30 @@ export function parseMounts(service: JsonObject, project: JsonObject): Mounts {
       return { service: name, isReadOnly: mode === "ro" };
     }),
     tmpfs: stringsOf(service["tmpfs"]).map((entry) => entry.split(":")[0] ?? ""),
+    tmpfsAccess: tmpfsAccessOf(service),
     configs: parseFiles("configs", "/"),
     secrets: parseFiles("secrets", "/run/secrets"),
   };
+}
+
+function tmpfsAccessOf(service: JsonObject): JsonObject {
+  const short = stringsOf(service["tmpfs"]).map((entry) => {
+    const options = [...entry.matchAll(/[:,](uid|gid|mode)=([^,]*)/g)]
+      .map((
+        [, name, value = ""],
+      ) => [
+        name,
+        name === "mode" ? value.padStart(4, "0").replace(/^0+(?=.{4})/, "") : Number(value),
+      ]);
+    return [entry.split(":")[0], Object.fromEntries(options)];
+  });
+  const long = itemsOf(service["volumes"]).map(objectOf).map(({ target, tmpfs }) => {
+    const { mode } = objectOf(tmpfs);
+    return [target, mode ? { mode: octalMode(mode, 0o7777) } : {}];
+  });
+  return Object.fromEntries(
+    [...short, ...long].filter(([, access]) => Object.keys(access).length > 0),
+  );
 }
 
 /** The `name` that the file gives a volume. The parser fills in the default ones. */
@@ -104,7 +127,7 @@ function parseFile(entry: unknown, section: unknown, directory: string): FileEnt
 }
 
 /** Depending on its version, the parser gives a number, or octal digits. */
-function octalMode(mode: unknown): string {
+function octalMode(mode: unknown, mask = 0o777): string {
   const bits = typeof mode === "number" ? mode : parseInt(stringOf(mode), 8);
-  return (bits & 0o777).toString(8).padStart(4, "0");
+  return (bits & mask).toString(8).padStart(4, "0");
 }

@@ -101,6 +101,7 @@ export const VOLUME_OPTIONS = [
   "backup",
   "backupTimeoutMs",
   "name",
+  "owner",
   "perMember",
   "seed",
   "source",

@@ -49,7 +49,9 @@ function examine(path: string, top: string, isSecret: boolean): LocalPath {
       return { kind: "file", ...place, ...text !== null && { text } };
     }
     if (!stat.isDirectory()) return { kind: "other", ...place };
-    return isInside ? { ...examineDirectory(path), ...place } : { kind: "directory" };
+    if (!isInside) return { kind: "directory" };
+    const owner = stat.uid > 0 && { owner: `${stat.uid}:${stat.gid}` };
+    return { ...examineDirectory(path), ...place, ...owner };
   } catch {
     // A container that ran as root has often left such a directory. A broken link ends here too.
     return { kind: "unreadable", ...place };

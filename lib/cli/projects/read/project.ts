@@ -35,6 +35,8 @@ export interface LocalPath {
   readonly kind: "absent" | "empty" | "directory" | "file" | "unreadable" | "other";
   /** Its path in the project after following links, or `.`. Absent if it is outside the project. */
   readonly relative?: string;
+  /** The `UID:GID` of a directory in the project, unless it is root's. */
+  readonly owner?: string;
   /** Whether it is beside the project, and the file names it by a relative path like `../data`. */
   readonly isSibling?: true;
   /**

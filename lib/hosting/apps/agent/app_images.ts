@@ -44,7 +44,7 @@ import { findInitSystems, possibleInitOf } from "./init_systems.ts";
 import { VolumeSeeds } from "./volume_seeds.ts";
 
 /** The fields of programs that can also apply to hooks and commands. */
-const SHARED_FIELDS = ["user", "userGroups", "processOne", "network"] as const;
+const SHARED_FIELDS = ["user", "userGroups", "directories", "processOne", "network"] as const;
 
 interface InspectedImage extends ImageAccounts, Inspection {
   readonly image: ReleaseImage;
@@ -61,7 +61,7 @@ interface InspectedPaths {
   readonly mounted: readonly string[];
   /** Its `VOLUME` paths, except those that are `ephemeral` or covered by a mount. */
   readonly persistent: readonly string[];
-  /** Where its programs have mounts. */
+  /** Where its programs have mounts or `directories`. */
   readonly targets: readonly string[];
   /** The commands that may be init systems. */
   readonly commands: readonly string[];
@@ -178,11 +178,14 @@ export class AppImages {
     const hostname = entry.hostname ?? application.name.replaceAll("_", "-");
     const options = processOptionsOf(application, config, { program, isWorker, listen });
     const isProcessOne = this.#isProcessOne(release, program);
+    const directories = Object.entries(entry.directories ?? {})
+      .map(([path, access]) => ({ ...access, path: realPaths.get(path) ?? path }))
+      .filter(({ path }) => ![...mounts, ...files].some(({ to }) => isWithin(path, to)));
     return {
       ...base,
       mounts,
       hasImageUsers: hasImageUsers(application),
-      image: { ...root, ...options, cwd, files, hostname, network, isProcessOne },
+      image: { ...root, ...options, cwd, files, directories, hostname, network, isProcessOne },
     };
   }
 
@@ -315,9 +318,10 @@ function entryOf({ application }: ReleaseContents, program: string | undefined):
 }
 
 function inspectedPathsOf(
-  { application }: ReleaseContents,
+  release: ReleaseContents,
   { image, programs }: UsedImage<ReleaseImage>,
 ): InspectedPaths {
+  const { application } = release;
   if (application.image === undefined) {
     return { mounted: [], persistent: [], targets: [], commands: [], ephemeral: [] };
   }
@@ -329,10 +333,11 @@ function inspectedPathsOf(
     .flatMap((name) => possibleInitOf(application, image.config, name) ?? []);
   const targets = mountTargetsOf(application, programs);
   const ephemeral = hasImageUsers(application) ? application.ephemeral ?? [] : [];
+  const owned = programs.flatMap((name) => Object.keys(entryOf(release, name).directories ?? {}));
   return {
     mounted: [...new Set(mounted.map(({ path }) => path))],
     persistent: [...new Set(kept)],
-    targets,
+    targets: [...targets, ...owned],
     commands: [...new Set(commands)],
     ephemeral: ephemeral.filter((path) => !targets.some((target) => isWithin(path, target))),
   };

@@ -20,6 +20,7 @@ import {
 } from "../volumes/mod.ts";
 import type { AgentDependencies } from "./dependencies.ts";
 import { copyFromImage, copyFromRelease, type ImageFiles, type Inspection } from "./image_files.ts";
+import { resolveUser } from "./image_user.ts";
 
 /** What is known about a program's image. Without `program`, it is the application's image. */
 export interface PreparedImages {
@@ -76,7 +77,8 @@ export class VolumeSeeds {
       hasImageUsers: hasImageUsers(application),
       signal,
     };
-    const writer = this.#userOf(release, usesOf(release, name).filter((use) => !use.isReadOnly));
+    const writes = usesOf(release, name).filter((use) => !use.isReadOnly);
+    const writer = this.#userOf(release, writes, options);
     const fill = copier && (async (directory: string) => {
       if (Object.hasOwn(running?.application.volumes ?? {}, name)) {
         throw new Error(
@@ -112,7 +114,7 @@ export class VolumeSeeds {
     const source = posix.join(await store.materialize(stored), volume.seed);
     const isEmpty = (await disk.files.list(source)).length === 0;
     // A release's files have no owners of their own.
-    const owner = this.#userOf(release, usesOf(release, name));
+    const owner = this.#userOf(release, usesOf(release, name), volume);
     if (isEmpty && owner === undefined) return undefined;
     return {
       image,
@@ -142,11 +144,16 @@ export class VolumeSeeds {
     return { image, copy: (files, directory) => copyFromImage(files, path, directory) };
   }
 
-  /** With real users: the first of a volume's users that does not start as root. */
-  #userOf(release: ReleaseContents, uses: readonly VolumeUse[]): ImageUser | undefined {
+  /** With real users: the first of a volume's users that does not start as root, or `owner`. */
+  #userOf(
+    release: ReleaseContents,
+    uses: readonly VolumeUse[],
+    { owner }: VolumeOptions,
+  ): ImageUser | undefined {
     if (!hasImageUsers(release.application)) return undefined;
     return uses.map(({ program }) => this.#images.userOf(release, program))
-      .find(({ uid }) => uid !== 0);
+      .find(({ uid }) => uid !== 0) ??
+      (owner === undefined ? undefined : resolveUser({ user: owner, passwd: "", group: "" }).user);
   }
 
   /**

@@ -20,6 +20,7 @@ export const CRON_FIELDS: readonly string[] = [
     "volumes",
     "user",
     "userGroups",
+    "directories",
     "hostname",
     "network",
     "mounts",

@@ -56,6 +56,8 @@ export interface VolumeOptions {
   readonly source?: string;
   /** With `image`: the directory of the release that it starts with. */
   readonly seed?: string;
+  /** With `"users": "image"`: the `UID:GID` that gets it if it is new and would be root's. */
+  readonly owner?: string;
   /** The command that writes its backup, or `false` to leave it out of backups. */
   readonly backup?: boolean | string | readonly string[];
   /** Milliseconds for that command. */
@@ -362,6 +364,11 @@ const VOLUME_FIELDS: FieldTable<VolumeEntry> = {
     ...string('a directory in the release, like "config"'),
     description: "With `image`: the directory whose files a new volume starts with.",
     whenAbsent: "what the image has at `path`",
+  },
+  owner: {
+    ...string('a user ID and a group ID, like "1000:1000"', { pattern: "^\\d{1,10}:\\d{1,10}$" }),
+    description: 'With `"users": "image"`: who gets a new volume that would belong to root.',
+    whenAbsent: "root",
   },
   backup: {
     schema: { ...COMMAND.schema, type: ["string", "array", "boolean", "object"] },

@@ -109,7 +109,7 @@ export function checkImageFields(
   if (user !== undefined && (image ?? runtime) === undefined) {
     throw fields.wrong("user", 'it applies only with "image" or "runtime"');
   }
-  for (const name of ["userGroups", "hostname"] as const) {
+  for (const name of ["userGroups", "directories", "hostname"] as const) {
     if (fields.given[name] === undefined || users === "image") continue;
     throw fields.wrong(name, 'it applies only with "users": "image"');
   }

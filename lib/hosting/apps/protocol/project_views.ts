@@ -148,6 +148,8 @@ export interface ProjectView {
   readonly formerChanges?: Readonly<Record<string, ProjectChange>>;
   /** The members that accept deploys, up or not. */
   readonly hosts: readonly ProjectHost[];
+  /** It decides which fields a release may have. Absent from older masters. */
+  readonly clusterVersion?: number;
   /** Whether the cluster is secured. */
   readonly canStoreSecrets: boolean;
   /** How many more applications fit. One that is deployed or has volumes is already counted. */

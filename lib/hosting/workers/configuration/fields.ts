@@ -132,6 +132,8 @@ export interface ProgramEntry extends Omit<ProgramOptions, "command"> {
   user?: string | number;
   /** With `"users": "image"`: further groups of that user, by name or id. */
   userGroups?: readonly string[];
+  /** With `"users": "image"`: the owner and mode of directories outside its volumes, by path. */
+  directories?: Readonly<Record<string, { uid?: number; gid?: number; mode?: string }>>;
   /** With `"users": "image"`: its host name. */
   hostname?: string;
   /** With `image`: limits what it can connect to. */
@@ -919,6 +921,25 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     description: 'With `"users": "image"`: further groups of its user.',
     default: [],
     isApplicationOnly: true,
+  },
+  directories: {
+    schema: { type: "object", maxProperties: MOUNTS },
+    expected: `an object like {"/run/app": {"uid": 1000}}, with at most ${MOUNTS} paths`,
+    description: 'With `"users": "image"`: directories outside its volumes that get an owner or ' +
+      "a mode at each start.",
+    default: {},
+    isApplicationOnly: true,
+    each: "value",
+    names: { ...string("an absolute path", { pattern: "^/[^\\u0000-\\u001f]+$" }), noun: "path" },
+    fields: {
+      uid: { ...integer(0, 65_535), description: "Its owner.", whenAbsent: "the image's, or 0" },
+      gid: { ...integer(0, 65_535), description: "Its group.", whenAbsent: "the image's, or 0" },
+      mode: {
+        ...string('octal digits, like "0770"', { pattern: "^[0-7]{3,4}$" }),
+        description: "Its permissions.",
+        whenAbsent: "the image's, or 1777",
+      },
+    },
   },
   hostname: {
     schema: { type: "string", pattern: "^\\w[\\w.-]{0,63}$" },

@@ -4,7 +4,7 @@ import type { JsonObject } from "../../../../lib/base/core/mod.ts";
 import { readApplication } from "../../../../lib/hosting/apps/config/mod.ts";
 import type { AppRecord } from "../../../../lib/hosting/apps/records.ts";
 import { storedChoicesOf } from "../../../../lib/hosting/apps/stored_choices.ts";
-import { testRows, volume } from "./examples.ts";
+import { bind, type Example, testRows, volume } from "./examples.ts";
 
 const ADA = { name: "ada", tags: { disk: "ssd" }, isTrusted: true, hasUserPool: true };
 const GRACE = { name: "grace", tags: {}, isTrusted: true, hasUserPool: false };
@@ -22,8 +22,53 @@ const ACCOUNT = {
   configs: [{ source: "start", gid: "50", mode: "0755" }],
 };
 const FILES = { secrets: { key: { content: "k" } }, configs: { start: { content: "r" } } };
+const OWNED: Example = {
+  services: {
+    web: {
+      tmpfs: ["/run/app:size=1m,mode=770,uid=1000,gid=50", "/plain:noexec"],
+      volumes: [bind("files", "/files"), {
+        type: "tmpfs",
+        target: "/spool",
+        tmpfs: { mode: 1023 },
+      }],
+    },
+  },
+  paths: { files: { kind: "empty", owner: "1000:100" } },
+  hosts: [ADA],
+  clusterVersion: 9,
+};
+const OWNER = "shop-web.volumes.dir-files.owner";
 
 testRows([
+  {
+    name: "a directory passes its owner on to its volume, and tmpfs has its owner and mode",
+    ...OWNED,
+    fields: {
+      [OWNER]: "1000:100",
+      "web.directories": {
+        "/run/app": { mode: "0770", uid: 1000, gid: 50 },
+        "/spool": { mode: "1777" },
+      },
+    },
+  },
+  {
+    name: "a deployed volume keeps its owner, whoever deploys it",
+    ...OWNED,
+    liveFiles: { "shop-web": { volumes: { "dir-files": { path: "/files", owner: "33:33" } } } },
+    fields: { [OWNER]: "33:33" },
+  },
+  ...[{ clusterVersion: 8 }, { hosts: [GRACE] }].map((cluster) => ({
+    name: `no owners are written with other ${Object.keys(cluster)}`,
+    ...OWNED,
+    ...cluster,
+    fields: { [OWNER]: undefined, "web.directories": undefined },
+  })),
+  {
+    name: "an invalid option of tmpfs is refused",
+    ...OWNED,
+    services: { web: { tmpfs: ["/run:mode=rwx"] } },
+    refused: /directories.*mode/,
+  },
   {
     name: "a new service gets its image's users and check",
     services: { web: {} },

@@ -90,13 +90,16 @@ Deno.test(
       assertOutline(project);
       assertEquals(project.envFiles, [`${folder}/.env`, `${folder}/settings`]);
       assertMatch(String(project.notes), /under "volumes": undeclared$/);
+      const { uid, gid } = Deno.statSync(`${folder}/data`);
+      const owner = uid ? { owner: `${uid}:${gid}` } : {};
       assertEquals(Object.values(project.paths), [
         {
           kind: "directory",
           relative: "conf",
+          ...owner,
           files: { "sites/a.conf": FILES["conf/sites/a.conf"] },
         },
-        { kind: "empty", relative: "data" },
+        { kind: "empty", relative: "data", ...owner },
         { kind: "absent", relative: "new" },
         { kind: "absent" },
         { kind: "absent", isSibling: true },

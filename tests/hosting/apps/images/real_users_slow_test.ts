@@ -150,6 +150,19 @@ Deno.test("an image runs with its real users", {
       assertEquals(await host.shell("wiki", upload), "0\n", "it can write to a volume of root's");
     });
 
+    await t.step("a program that root starts gets the owners that its file names", async () => {
+      const directories = { "/srv": { mode: "1770" }, "/run/app": { uid: 70, gid: 50 } };
+      await host.deploy("drop", {
+        image: writeImage(host, "drop", FILES, { Cmd: ["report"] }),
+        users: "image",
+        volumes: { files: { path: "/files", owner: "70:71" } },
+        programs: { web: daemon({ directories }) },
+      });
+      const script = "setuidgid db touch /files/a && echo $(stat -c %u:%g,%a /files /srv /run/app)";
+      assertEquals(await host.shell("drop", script), "70:71,755 33:33,1770 70:50,1777\n");
+      await host.muster("undeploy drop --purge --yes");
+    });
+
     await t.step("with one user, only an init system is process 1", async () => {
       await host.deploy("plain", {
         image: writeImage(host, "plain", FILES, { Entrypoint: ["/init"] }),

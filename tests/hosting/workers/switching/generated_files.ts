@@ -95,6 +95,7 @@ export const FIELD_CHANGES: Readonly<Record<string, FieldChange>> = {
   "once": { omitted: "only a deployed application has a rollout" },
   "user": { omitted: "only a deployed application has an image" },
   "hostname": { omitted: "only a deployed application has an image" },
+  "directories": { omitted: "only a deployed application has an image" },
   "userGroups": { omitted: "only a deployed application has an image" },
   "image": { omitted: "only a deployed application has an image" },
   "volumes": { omitted: "only a deployed application has an image" },

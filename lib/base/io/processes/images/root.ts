@@ -75,7 +75,9 @@ export function rootOf(
   // With "runtime", mounts must not overlap at all. An image's mounts may lie inside each other,
   // which `mountTreeOf` makes safe, so each is checked only against the system directories.
   if (isRuntime) checkTargets(targets);
-  const { files = [], temporaryPaths = [] } = image;
+  const { files = [], directories: owned = [] } = image;
+  const ownedPaths = owned.map(({ path }) => path);
+  const temporaryPaths = [...image.temporaryPaths ?? [], ...ownedPaths];
   for (const { to } of [...writable, ...files]) checkTargets([to]);
   const areNested = targets.some((one, at) =>
     targets.toSpliced(at, 1).some((other) => isWithin(one, other))
@@ -106,7 +108,11 @@ export function rootOf(
   // `mkdir` gives its mode to no parent, so an outer directory comes first.
   const temporary = ["/tmp", ...temporaryPaths].sort().map((path) => `upper${path}`);
   const hostname = image.hostname && `echo ${shellQuoted(image.hostname)} >upper/etc/hostname`;
-  const forUsers = [hostname ?? "", copyOwnersScript(parents, image.layers)];
+  const forUsers = [
+    hostname ?? "",
+    copyOwnersScript([...parents, ...ownedPaths], image.layers),
+    ...owned.flatMap(accessScript),
+  ];
   return {
     prepare: `mkdir -p -m 1777 ${shellLine(temporary)}
 mkdir -p root work ${shellLine(inUpper)}
@@ -130,6 +136,18 @@ exec mount -n -t overlay -o ${shellLine([overlay, "overlay", `${scratch}/root`])
       ...tree.options,
     ],
   };
+}
+
+/** Gives a directory of the writable layer, which has no links, its owner and mode. */
+function accessScript(
+  { path, uid, gid, mode }: Required<ImageRoot>["directories"][number],
+): string[] {
+  const target = shellQuoted(`upper${path}`);
+  return [
+    ...uid === undefined ? [] : [`chown +${uid} ${target}`],
+    ...gid === undefined ? [] : [`chgrp +${gid} ${target}`],
+    ...mode === undefined ? [] : [`chmod ${shellQuoted(mode)} ${target}`],
+  ];
 }
 
 /** The directories above an absolute path, without the root. */

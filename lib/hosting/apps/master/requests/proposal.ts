@@ -31,6 +31,12 @@ export async function proposalOf(
   if (Object.values(application.programs).some(({ replace }) => replace === "overlap")) {
     await version.require(9, '"replace": "overlap"');
   }
+  if (Object.values(application.programs).some(({ directories }) => directories)) {
+    await version.require(9, 'A program\'s "directories"');
+  }
+  if (Object.values(application.volumes ?? {}).some(({ owner }) => owner)) {
+    await version.require(9, 'A volume\'s "owner"');
+  }
   checkRequestedImages(request, application);
   const before = apps.get(application.name) ?? newRecord(application.name);
   return {

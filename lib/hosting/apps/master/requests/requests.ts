@@ -151,8 +151,11 @@ export class OperatorRequest {
         };
       }
       case "project": {
-        const { secrets } = this.#dependencies;
-        const view = await projectView(request.project, apps, secrets, roster.hosts());
+        const { secrets, version } = this.#dependencies;
+        const view = {
+          ...await projectView(request.project, apps, secrets, roster.hosts()),
+          clusterVersion: (await version.read()).current,
+        };
         // The member that relayed the request filters by its rights. Only a voting one is trusted
         // to.
         return withFilesOf(view, () => this.#operator.isViaVoter === true);

@@ -173,7 +173,7 @@ const FREE_FEATURES = "schema cache cache.ttlMs cache.key cache.shared";
 const FREE: Record<string, string> = {
   "": `name $schema env secrets groups groups.*.singleton volumes volumes.*.path volumes.*.perMember
     install build build.command build.outputs migrate hookTimeoutMs environments environmentOf
-    literalEnv ephemeral project formerProject users volumes.*.seed volumes.*.backupProgram
+    literalEnv ephemeral project formerProject users volumes.*.seed volumes.*.owner volumes.*.backupProgram
     volumes.*.backup.database volumes.*.backup.directory volumes.*.backup.port`,
   "image.": "args context target",
   "runtime.": "args context target",
@@ -184,7 +184,8 @@ const FREE: Record<string, string> = {
     stopSignal check checkRestartMs singleton replicas etcd tcp.primary listen user
     static static.directory static.fallback static.notFound static.headers
     entrypoint healthcheck mounts once processOne setPort stopGroup substitute userGroups volumes
-    network network.names network.outbound
+    network network.names network.outbound directories directories.*.uid
+    directories.*.gid directories.*.mode
     hostname secrets watch cron timeZone timeoutMs sendAhead ${FREE_FEATURES}`,
   "programs.*.perService.*.": FREE_FEATURES,
   "programs.*.http.": `health tls.certSecret tls.keySecret assets accessLog
