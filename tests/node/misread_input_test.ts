@@ -35,6 +35,7 @@ const MISTAKES: [string, (cluster: Untyped) => unknown][] = [
   ['"delayMs"', (c) => c.publishAndWait("t", 1, { delayMs: 1 })],
   ['"queue"', (c) => c.subscribe("t", nothing, { queue: "g" })],
   ['"queue"', (c) => c.subscribe("t", { queue: "g" })],
+  ["expected an object", (c) => c.transact(nothing, 5_000)],
   ['mean "idempotencyId"', (c) => c.transact(nothing, { idempotency: "a" })],
   ["no options", (c) => c.transact((tx: Untyped) => tx.put("k", 1, { lease: 1 }))],
   ['mean "timeoutMs"', (c) => c.transact((tx: Untyped) => tx.call("echo", 1, { timeout: 1 }))],

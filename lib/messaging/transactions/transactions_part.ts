@@ -1,4 +1,9 @@
-import { ClusterError, isMetadataInBounds, type Metric } from "../../base/core/mod.ts";
+import {
+  checkOptions,
+  ClusterError,
+  isMetadataInBounds,
+  type Metric,
+} from "../../base/core/mod.ts";
 import type { NodeContext, Part } from "../../base/part/mod.ts";
 import type { TransactJob } from "../queues/mod.ts";
 import type { JobDatabase } from "../queues/protocol/mod.ts";
@@ -163,6 +168,7 @@ export class Transactions implements Part, TransactionAccess {
     work: (tx: DistributedTransaction) => Value | Promise<Value>,
     options: TransactOptions = {},
   ): Promise<TransactResult<Value>> {
+    checkOptions("transact", options);
     const { initiator } = this.#roles.loaded ?? await this.#roles.load();
     const run = (traceparent = "") => initiator.transact(work, { ...options, traceparent });
     const { tracer } = this.#below.rpc.registry;

@@ -496,6 +496,7 @@ static void queues(void) {
     control.flags = TPQTIME_ABS | TPQTIME_REL;
     DIAGNOSES(enqueue("jobs", "x", &control, 0), control, QMEINVAL);
     control.flags = TPQTIME_ABS;
+    control.deq_time = 1000000000;
     CHECK(enqueue("jobs", "usual", &control, 0) == 0);
     control.flags = TPQPRIORITY | TPQCORRID | TPQREPLYQ | TPQFAILUREQ | TPQMSGID;
     DIAGNOSES(enqueue("jobs", "x", &control, 0), control, QMEINVAL);
