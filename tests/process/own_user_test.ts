@@ -1,7 +1,13 @@
 /** An unsecured node that runs commands, and the other users of its machine. */
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { SystemClock, systemPorts } from "../../lib/base/io/mod.ts";
+import { Bridges } from "../../lib/base/io/processes/images/bridges.ts";
+import { SystemProcesses } from "../../lib/base/io/processes/mod.ts";
+import { OwnUser } from "../../lib/base/transport/mod.ts";
+import { createProxy } from "../../lib/hosting/web/mod.ts";
 import { connect } from "../../lib/mod.ts";
 import { Child, MAIN } from "../support/child.ts";
+import { eventually } from "../support/eventually.ts";
 import { freePort } from "../support/free_ports.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { answerToNobody, NEEDS_ROOT } from "../support/other_user.ts";
@@ -81,4 +87,47 @@ while True:
       "welcome",
     );
   });
+});
+
+Deno.test("a proxy port admits no other user, even with the members' ids", NEEDS_ROOT, async () => {
+  const host = "127.0.0.1";
+  const proxy = createProxy({
+    clock: new SystemClock(),
+    processes: new SystemProcesses(),
+    host,
+    checksUsers: true,
+    warn() {},
+  });
+  try {
+    const peer = { id: "b", name: "b", mayVote: true, address: `${host}:${freePort()}`, pin: null };
+    const listen = { host, port: 0 };
+    proxy.setPeers({ self: "a", listen, certificate: null, peers: [peer], programs: [] });
+    await eventually("the proxy listens", () => proxy.peerStatus !== undefined);
+    const address = `${host}:${proxy.peerStatus?.port}`;
+    const preface = '{"from":"b","to":"a","kind":"probe"}\n';
+    assertEquals(await answerToNobody(address, preface), "");
+    using own = await Deno.connect({ hostname: host, port: proxy.peerStatus!.port });
+    await own.write(new TextEncoder().encode(preface));
+    assertEquals(await own.read(new Uint8Array(3)), 3);
+  } finally {
+    await proxy.stop();
+  }
+});
+
+Deno.test("a sandbox's bridge to the node admits no other user", NEEDS_ROOT, async () => {
+  const userCheck = new OwnUser(systemPorts().findPeerUser!, () => false);
+  userCheck.turnOn();
+  const host = "127.0.0.2";
+  await using node = Deno.serve(
+    { hostname: host, port: 0, onListen() {} },
+    () => new Response("node"),
+  );
+  const bridges = new Bridges();
+  try {
+    const address = `127.0.0.1:${bridges.portFor({ host, port: node.addr.port, userCheck })}`;
+    assertEquals(await answerToNobody(address, pageRequest(address)), "");
+    assertEquals(await (await fetch(`http://${address}`)).text(), "node");
+  } finally {
+    bridges.close();
+  }
 });

@@ -68,6 +68,7 @@ export const COMPOSITION_ROOTS: ReadonlySet<string> = new Set([
   "lib/mod.ts",
   "lib/connect/mod.ts",
   "lib/cli/system_context.ts",
+  "lib/hosting/web/proxy/node_channel.ts",
   "lib/testing/fake/fake_cluster.ts",
 ]);
 

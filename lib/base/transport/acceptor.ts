@@ -106,8 +106,7 @@ export class Acceptor {
           link.resume();
           if (!this.#waiting.has(link)) return;
           if (refusal === undefined) receiveFirst(message, characters);
-          // Without TLS, the members' ids are what the proxy port asks for.
-          else this.#refuse(link, refusal, undefined, false);
+          else this.#refuse(link, refusal);
         });
       },
     });
@@ -213,7 +212,7 @@ export class Acceptor {
     throw new ClusterError("OVERLOADED", reason);
   }
 
-  #refuse(link: Link, error: ClusterError, hello?: Hello, tellsId = true): void {
+  #refuse(link: Link, error: ClusterError, hello?: Hello): void {
     const { code } = error;
     this.#refusals.set(code, (this.#refusals.get(code) ?? 0) + 1);
     this.#forget(link);
@@ -221,11 +220,7 @@ export class Acceptor {
     link.attach({ message: () => {}, closed: () => this.#closed(link) });
     const { id, life } = this.#local;
     // The id lets a member tell "not ready yet" from "another node is at that address".
-    const details = {
-      ...error.details,
-      ...tellsId && { node: id },
-      ...code === "SELF" && { life },
-    };
+    const details = { ...error.details, node: id, ...code === "SELF" && { life } };
     link.send({ ...errorMessage(error), type: "refuse", details });
     link.close(error.message);
     this.onRejected.emit(link, error, hello);

@@ -47,6 +47,8 @@ export interface PeerPlan {
   readonly listen: Address;
   /** The proxy's certificate and key, as PEM; `null` in an unsecured cluster. */
   readonly certificate: { readonly cert: string; readonly key: string } | null;
+  /** See `ProxyContext.checksUsers`. */
+  readonly checksUsers?: boolean | undefined;
   /** The other members. Nobody else is answered. */
   readonly peers: readonly (PeerMember & PeerContact)[];
   /** Who may do what. */

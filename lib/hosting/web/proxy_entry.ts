@@ -34,13 +34,15 @@ function loaderUrl(): string {
  * valid in the source tree and in a bundle alike.
  *
  * @param readable the directories that it may read.
+ * @param checksUsers whether it runs the system's tools to find the user of a connection.
  * @throws {ClusterError} `NOT_SUPPORTED` in a compiled program that embeds the library.
  */
-export function proxyCommand(readable: readonly string[] = []): string[] {
+export function proxyCommand(readable: readonly string[] = [], checksUsers = false): string[] {
   const executable = ownExecutable("the HTTP proxy");
   if (Deno.build.standalone) return [executable, PROXY_ARGUMENT];
   const flags = ["--quiet", ...packageFlags(), "--no-prompt", "--allow-net"];
   flags.push("--allow-sys=hostname");
+  if (checksUsers) flags.push("--allow-run");
   flags.push(...readable.map((path) => `--allow-read=${path.replaceAll(",", ",,")}`));
   // When every core is busy, the proxy would wait for the garbage collector's helper threads.
   flags.push("--v8-flags=--single-threaded-gc");

@@ -159,9 +159,9 @@ class ProxyHandle implements WebProxy {
 
   setPeers(plan: PeerPlan | null): void {
     if (this.#isStopped) return;
-    this.#peers = plan;
+    this.#peers = plan && { ...plan, checksUsers: this.#context.checksUsers };
     if (plan !== null && this.#process === undefined) this.#start();
-    else void this.#ask({ type: "peers", plan });
+    else void this.#ask({ type: "peers", plan: this.#peers });
     void this.#stopIfIdle();
   }
 

@@ -37,7 +37,7 @@ export class ProxyProcess {
     // The ignore files of a project's repository decide what is served.
     const source = project && (repositoryOf(PROJECT_DISK, project) ?? project);
     const start = {
-      command: proxyCommand([context.apps ?? [], source ?? []].flat()),
+      command: proxyCommand([context.apps ?? [], source ?? []].flat(), context.checksUsers),
       env: ENVIRONMENT,
       stopTimeoutMs: REPORT_MS,
       priority: "node" as const,

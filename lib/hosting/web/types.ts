@@ -118,7 +118,7 @@ export interface StaticPlan extends StaticOptions {
    * files are those in `MemberFacts.project`.
    */
   readonly index?: string;
-  /** Without `index`: the paths that a release would have even if git ignores them. */
+  /** The paths that are served even if git ignores them. */
   readonly needed?: readonly string[];
 }
 
@@ -170,6 +170,8 @@ export interface ProxyContext {
   readonly host: string;
   /** The directory of deployed applications, which is all that the proxy may read. */
   readonly apps?: string | undefined;
+  /** Whether the proxy port admits only this user and root, as the node's own port does. */
+  readonly checksUsers?: boolean | undefined;
   /** Reports what an operator should know, such as a restart of the proxy. */
   warn(message: string, code?: ErrorCode): void;
 }

@@ -1,5 +1,6 @@
 import type { Address } from "../address.ts";
 import { ClusterError } from "../errors.ts";
+import type { UserCheck } from "./peer_users.ts";
 
 /** A signal that asks a program to stop. */
 export type StopSignal = `SIG${"TERM" | "INT" | "QUIT" | "HUP" | "USR1" | "USR2" | "WINCH"}`;
@@ -172,6 +173,8 @@ export interface ForwardedPort extends Address {
   readonly inside?: number;
   /** The program behind it. Absent for the node. */
   readonly program?: string;
+  /** The node's check, which a relay to it must apply: the node would see only the relay's user. */
+  readonly userCheck?: UserCheck | undefined;
 }
 
 /** A program that a sandbox reaches by host name. */

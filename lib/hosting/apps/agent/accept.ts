@@ -182,7 +182,7 @@ export async function acceptDeploys(
         proxy.relays.redirects = redirects;
         return await proxy.relays.hold(relays);
       }),
-      nodeAddress: () => node.local.ownAddress.local,
+      nodeAddress: () => ({ ...node.local.ownAddress.local, userCheck: node.ports.userCheck }),
       workers,
       peers,
       secrets,

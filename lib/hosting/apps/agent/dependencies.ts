@@ -1,4 +1,4 @@
-import type { Address, NodeId, Processes } from "../../../base/core/mod.ts";
+import type { ForwardedPort, NodeId, Processes } from "../../../base/core/mod.ts";
 import type { NodeContext } from "../../../base/part/mod.ts";
 import type { AppSecrets } from "../../secrets/mod.ts";
 import type { ProgramPlan, Workers } from "../../workers/mod.ts";
@@ -46,7 +46,7 @@ export interface AgentDependencies {
   /** Returns the gateway for programs with `etcd`, which starts on first use. */
   gateway(): Promise<Pick<EtcdGateway, "address" | "passwordOf">>;
   /** Where the programs of this machine reach the node. */
-  nodeAddress(): Address;
+  nodeAddress(): ForwardedPort;
   /** Adds a line to its application's log. */
   log(line: CronLine): void;
   /** The members to fetch files from, as last heard. */

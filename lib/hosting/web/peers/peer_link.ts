@@ -20,6 +20,7 @@ import {
   PEER_TCP_RESET_MS,
 } from "./limits.ts";
 import { lineOf, readLine } from "./lines.ts";
+import type { CheckUser } from "./peer_port.ts";
 import type { PeerTls } from "./peer_tls.ts";
 
 const HEARTBEAT = lineOf({});
@@ -38,6 +39,7 @@ export interface Purpose {
 export interface LinkContext {
   readonly self: NodeId;
   readonly tls: PeerTls | undefined;
+  readonly checkUser: CheckUser | undefined;
   /** Called when `ready` has changed. */
   changed(): void;
 }
@@ -207,11 +209,13 @@ export class PeerLink {
   /** Follows the peer's announcements until that fails, unless a probe does so already. */
   async #runProbe(): Promise<void> {
     if (this.#probe !== undefined) return;
-    const { self: from, tls, changed } = this.#context;
+    const { self: from, tls, checkUser, changed } = this.#context;
     const dial = new Dial(this.peer, tls, { from, to: this.peer.id, kind: "probe" });
     this.#probe = { dial, silentMs: 0 };
     try {
       const socket = this.#probe.socket = await dial.opened;
+      // Streams are dialed only while a probe lasts.
+      await checkUser?.(socket);
       while (true) {
         const { ready } = await readLine(socket, PEER_ANNOUNCEMENT_BYTES);
         this.#silentMs.servers = this.#probe.silentMs = 0;

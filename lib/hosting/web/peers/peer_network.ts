@@ -7,10 +7,11 @@ import { lineOf } from "./lines.ts";
 import { type LinkContext, PeerLink, type Purpose } from "./peer_link.ts";
 import { PeerPort } from "./peer_port.ts";
 import { PeerTls, pinOf } from "./peer_tls.ts";
-import type { Peers, RemoteInstance, StreamKind, StreamService } from "./types.ts";
+import type { FindUser, Peers, RemoteInstance, StreamKind, StreamService } from "./types.ts";
 
 /** A proxy's connections to the others. It is idle until it gets a plan. */
 export class PeerNetwork implements Peers {
+  readonly #findUser: FindUser | undefined;
   readonly #services = new Map<StreamKind, StreamService>();
   readonly #listeners: (() => void)[] = [];
   readonly #links = new Map<NodeId, PeerLink>();
@@ -25,6 +26,11 @@ export class PeerNetwork implements Peers {
   #open: LinkContext & { readonly port: PeerPort } | undefined;
   #followed: Promise<void> = Promise.resolve();
   #sweptAt = 0;
+
+  /** A plan with `checksUsers` needs `findUser`. */
+  constructor(findUser?: FindUser) {
+    this.#findUser = findUser;
+  }
 
   /** See {@linkcode Peers.self}. */
   get self(): NodeId | undefined {
@@ -159,12 +165,21 @@ export class PeerNetwork implements Peers {
     };
   }
 
-  async #listen({ self, listen, certificate }: PeerPlan): Promise<LinkContext> {
+  async #listen({ self, listen, certificate, checksUsers }: PeerPlan): Promise<LinkContext> {
     const tls = certificate === null ? undefined : new PeerTls(certificate);
-    const port = new PeerPort(listen, tls, (socket, preface) => this.#receive(socket, preface));
+    const checkUser = checksUsers ? (socket: Socket) => this.#checkUser(socket) : undefined;
+    const port = new PeerPort(listen, tls, (...opened) => this.#receive(...opened), checkUser);
     await port.listen();
-    this.#open = { self, tls, port, changed: () => this.#changed() };
+    this.#open = { self, tls, port, checkUser, changed: () => this.#changed() };
     return this.#open;
+  }
+
+  async #checkUser(socket: Socket): Promise<void> {
+    const local = { host: socket.localAddress ?? "", port: socket.localPort ?? 0 };
+    const remote = { host: socket.remoteAddress ?? "", port: socket.remotePort ?? 0 };
+    const user = await this.#findUser?.({ local, remote });
+    if (user === "own") return;
+    throw new Error(typeof user === "object" ? user.failure : "no process of this user answers");
   }
 
   #may({ id, mayVote }: PeerMember, purpose: Purpose): boolean {

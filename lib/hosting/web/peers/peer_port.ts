@@ -13,6 +13,9 @@ import type { PeerTls } from "./peer_tls.ts";
 /** Takes over a connection whose sender has yet to be checked. */
 type Receiver = (socket: Socket, preface: JsonObject) => void;
 
+/** Rejects unless the other end belongs to this user or root. */
+export type CheckUser = (socket: Socket) => Promise<void>;
+
 /** The proxy port. It owns each connection until its preface has arrived. */
 export class PeerPort {
   /** Its number, which is 0 until a free one has been picked. */
@@ -22,16 +25,23 @@ export class PeerPort {
   readonly #host: string;
   readonly #tls: PeerTls | undefined;
   readonly #receive: Receiver;
+  readonly #checkUser: CheckUser | undefined;
   /** Oldest first. */
   readonly #pending = new Map<Socket, { readonly host: string; ageMs: number }>();
   #server: Server | undefined;
   #unboundMs = 0;
 
-  constructor({ host, port }: Address, tls: PeerTls | undefined, receive: Receiver) {
+  constructor(
+    { host, port }: Address,
+    tls: PeerTls | undefined,
+    receive: Receiver,
+    checkUser?: CheckUser,
+  ) {
     this.number = port;
     this.#host = host;
     this.#tls = tls;
     this.#receive = receive;
+    this.#checkUser = checkUser;
   }
 
   /** Binds the port. After a failure, `sweep` tries again. */
@@ -80,6 +90,7 @@ export class PeerPort {
     const socket = this.#tls?.accept(raw) ?? raw;
     this.#pending.set(socket, { host, ageMs: 0 });
     readLine(socket, PEER_PREFACE_BYTES)
+      .then((preface) => this.#checkUser?.(socket).then(() => preface) ?? preface)
       .finally(() => this.#pending.delete(socket))
       .then(
         (preface) => socket.destroyed || this.#receive(socket, preface),

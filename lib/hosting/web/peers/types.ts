@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import type { JsonObject, NodeId } from "../../../base/core/mod.ts";
+import type { ConnectionEnds, JsonObject, NodeId, PeerUser } from "../../../base/core/mod.ts";
 import type { SharedProgram, StreamKind } from "../peer_plan.ts";
 
 export type { StreamKind };
@@ -77,3 +77,6 @@ export interface Peers {
 
 /** A peer's explicit refusal of a stream. */
 export class PeerRefusal extends Error {}
+
+/** Asks the system who has the other end of a connection. */
+export type FindUser = (ends: ConnectionEnds) => Promise<PeerUser>;

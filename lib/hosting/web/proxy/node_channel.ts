@@ -1,7 +1,9 @@
 import { createInterface } from "node:readline";
 import process from "node:process";
+import type { PeerUsers } from "../../../base/io/peer_users/mod.ts";
 import { EXCEPTION_LOG_MS, REPORT_MS } from "../limits.ts";
 import type { Command, Reply, Report } from "../messages.ts";
+import type { FindUser } from "../peers/mod.ts";
 import { GarbageCollector } from "./garbage.ts";
 import { PROXY_LIMITS } from "./proxy_limits.ts";
 import { ProxyServer } from "./proxy_server.ts";
@@ -13,7 +15,7 @@ export async function serveNode(): Promise<void> {
   signals.push(Deno.build.os === "windows" ? "SIGBREAK" : "SIGTERM");
   for (const signal of signals) Deno.addSignalListener(signal, () => {});
 
-  const server = new ProxyServer(PROXY_LIMITS, (message) => console.error(message));
+  const server = new ProxyServer(PROXY_LIMITS, (message) => console.error(message), userFinder());
   const replies: [number, Reply][] = [];
   const output = Deno.stdout.writable.getWriter();
   let isWriting = false;
@@ -42,6 +44,15 @@ export async function serveNode(): Promise<void> {
       report();
     });
   }
+}
+
+/** The proxy asks the system itself, so that it goes on serving while its node is stalled. */
+function userFinder(): FindUser {
+  let users: PeerUsers | undefined;
+  return async (ends) => {
+    const { systemUsers } = await import("../../../base/io/peer_users/mod.ts");
+    return await new Promise((told) => (users ??= systemUsers()).find(ends, told));
+  };
 }
 
 /**

@@ -13,7 +13,7 @@ import {
   SHUTDOWN_DELAY_MS,
 } from "../limits.ts";
 import type { Certificate, Command, ProxyPhase, Reply, Report, RouteState } from "../messages.ts";
-import { type IncomingStream, PeerNetwork } from "../peers/mod.ts";
+import { type FindUser, type IncomingStream, PeerNetwork } from "../peers/mod.ts";
 import type { MemberFacts } from "../types.ts";
 import { Assets } from "./assets.ts";
 import { secureContextOf } from "./certificate.ts";
@@ -54,7 +54,7 @@ export class ProxyServer implements ExchangeContext {
   /** The request bodies that wait for workers. */
   readonly uploads: WaitingUploads;
   /** The other members' proxies. */
-  readonly peers: PeerNetwork = new PeerNetwork();
+  readonly peers: PeerNetwork;
   readonly #warn: (message: string) => void;
   readonly #forwarding: Forwarding;
   #facts: MemberFacts = {};
@@ -64,7 +64,7 @@ export class ProxyServer implements ExchangeContext {
   readonly #unbound = new Map<ListeningPort, number>();
   /** Why ports became unbound, since the last report. */
   readonly #bindFailures: string[] = [];
-  readonly #relays = new RelayServer(this.peers);
+  readonly #relays: RelayServer;
   readonly #files = new StoredFiles();
   #compression: Compression | undefined;
   readonly #drains = new Drains();
@@ -76,7 +76,9 @@ export class ProxyServer implements ExchangeContext {
   #queue: Promise<unknown> = Promise.resolve();
 
   /** Starts without routes. The owner calls `sweep` periodically. */
-  constructor(limits: ProxyLimits, warn: (message: string) => void) {
+  constructor(limits: ProxyLimits, warn: (message: string) => void, findUser?: FindUser) {
+    this.peers = new PeerNetwork(findUser);
+    this.#relays = new RelayServer(this.peers);
     this.limits = limits;
     this.uploads = new WaitingUploads(limits.uploadsBytes);
     this.#capacity = limits.connections;

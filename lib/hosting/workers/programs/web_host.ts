@@ -26,6 +26,8 @@ export async function loadWebPorts(node: HostNode, processes: Processes): Promis
     processes,
     host,
     apps: node.store.directory && `${node.store.directory}/apps`,
+    // Only a node with a data directory has a proxy port.
+    checksUsers: node.store.isDurable && node.ports.userCheck?.isOn,
     warn: (message, code = "WORKER_LOST") => node.events.emit({ event: "warning", code, message }),
   });
   return {

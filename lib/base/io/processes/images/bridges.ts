@@ -2,7 +2,7 @@
  * Lets a sandbox reach host addresses such as 127.0.0.2, which a node uses with `--tcp-host`.
  * pasta, the tool that provides the sandbox's network, forwards ports only to 127.0.0.1.
  */
-import { type Address, type Millis, sleep } from "../../../core/mod.ts";
+import { type Address, type ForwardedPort, type Millis, sleep } from "../../../core/mod.ts";
 import { SystemClock } from "../../clock_and_entropy.ts";
 
 /** The only loopback address that pasta connects to. */
@@ -21,7 +21,7 @@ export class Bridges {
   #connections = 0;
 
   /** Returns a port of 127.0.0.1 whose connections reach `address`, until `close` is called. */
-  portFor(address: Address): number {
+  portFor(address: ForwardedPort): number {
     if (address.host === LOOPBACK) return address.port;
     const listener = Deno.listen({ hostname: LOOPBACK, port: 0 });
     this.#listeners.push(listener);
@@ -35,7 +35,7 @@ export class Bridges {
     for (const listener of this.#listeners.splice(0)) listener.close();
   }
 
-  async #accept(listener: Deno.TcpListener, address: Address): Promise<void> {
+  async #accept(listener: Deno.TcpListener, address: ForwardedPort): Promise<void> {
     const { signal } = this.#closed;
     while (!signal.aborted) {
       const client = await listener.accept().catch(() => undefined);
@@ -45,11 +45,16 @@ export class Bridges {
     }
   }
 
-  async #relay(accepted: Deno.TcpConn, { host, port }: Address): Promise<void> {
+  async #relay(accepted: Deno.TcpConn, { host, port, userCheck }: ForwardedPort): Promise<void> {
     const { signal } = this.#closed;
     this.#connections++;
     try {
       using client = accepted;
+      if (userCheck?.isOn) {
+        const ends = { local: addressOf(client.localAddr), remote: addressOf(client.remoteAddr) };
+        const refusal = await new Promise((told) => userCheck.check(ends, told));
+        if (refusal !== undefined) throw refusal;
+      }
       using server = await Deno.connect({ hostname: host, port, signal });
       await Promise.all([copy(client, server), copy(server, client)]);
     } catch {
@@ -57,6 +62,10 @@ export class Bridges {
     }
     this.#connections--;
   }
+}
+
+function addressOf({ hostname, port }: Deno.NetAddr): Address {
+  return { host: hostname, port };
 }
 
 /** Copies one direction, and half-closes it. Piping web streams would close both directions. */
