@@ -181,6 +181,29 @@ test("a static site has indexes, a fallback, validators, ranges, codings and hea
     }
   }));
 
+test("a release that has private files serves only those that pages need", () =>
+  inFolder(async (folder) => {
+    const token = `muster-1-${"a".repeat(64)}-v${"b".repeat(10)}-${"c".repeat(40)}`;
+    const served = ["a.json", "dist/a.js", "kept.sql", "built/a.json"];
+    const hidden = ["dump.sql", "dist/a.json", "sub/id_ed25519"];
+    writeFiles(folder, {
+      ...Object.fromEntries([...served, ...hidden].map((path) => [path, path])),
+      ".gitignore": "*.sql\ndist\nbuilt",
+      ".musterignore": "*.log\n!kept.sql",
+      "sub/.gitignore": "id_*",
+      "invite": token,
+    });
+    await using proxy = new Proxy();
+    const port = await proxy.open([1], {}, "site", {
+      static: { directory: ".", index: "index", needed: ["built"] },
+      store: { directory: folder, release: 1 },
+    });
+    for (const path of served) assertEquals(await ask(port, `GET /${path}`), `200 ${path}`);
+    for (const path of [...hidden, "invite"]) {
+      assertEquals(await ask(port, `GET /${path}`), "404 Not found", path);
+    }
+  }));
+
 test("the cache drops the least recently used file, and never keeps a corrupt one", () =>
   inFolder(async (folder) => {
     const stored = new StoredFiles(25_000);

@@ -18,6 +18,7 @@ import {
   imagePrograms,
   isSupervised,
   needsRelays,
+  outputsOf,
   programsOf,
   usesEtcd,
   variablesFor,
@@ -25,7 +26,7 @@ import {
   withLoginRoute,
   withTcpHost,
 } from "../config/mod.ts";
-import { staticIndexOf } from "../files/mod.ts";
+import { namedPaths, staticIndexOf } from "../files/mod.ts";
 import { DEPLOY_RETRY_MS } from "../limits.ts";
 import { type AppRecord, holdersOf, type ReleaseContents } from "../records.ts";
 import type { Deployment } from "../rollout/mod.ts";
@@ -274,6 +275,7 @@ export class AppPlans {
           static: {
             ...plan.static,
             index: staticIndexOf({ release: release.number, files: release.files }),
+            needed: [...namedPaths(release.application), ...outputsOf(release.application)],
           },
         },
       app: { name: this.#name, release: release.number },

@@ -34,7 +34,7 @@ import {
   type Manifest,
 } from "./manifest.ts";
 import { FileTasks, pacer } from "./pacing.ts";
-import { checkSiteFiles, indexNotes } from "./site_files.ts";
+import { checkSiteFiles, indexNotes, staticDirectories } from "./site_files.ts";
 import { verified, type Wanted } from "./transfer.ts";
 import { checkMountedFiles } from "./mounted_files.ts";
 import { neededFiles, uploadFilter } from "./named_files.ts";
@@ -253,6 +253,7 @@ async function walk(
     hasInstall: application.install !== undefined,
     needed: neededFiles({ files, directory, application }),
   });
+  const isPublished = staticDirectories(application).includes(".");
   const outputs = outputsOf(application);
   const isUploaded = uploadFilter({ files, directory, application });
   const pace = pacer(clock, PACK_TURN_MS);
@@ -272,7 +273,8 @@ async function walk(
       await pace();
       signal?.throwIfAborted();
       const path = prefix + name;
-      if (!isUploaded(path)) continue;
+      // The proxy would apply it again, without knowing which files git tracks.
+      if (!isUploaded(path) || (isPublished && name === ".gitignore")) continue;
       const info = files.info(`${directory}/${path}`);
       const isDirectory = info?.kind === "directory";
       const shown = isDirectory ? `${path}/` : path;
@@ -281,7 +283,7 @@ async function walk(
       if (rules !== undefined) continue;
       const isIgnored = !isInIgnored && !volumes.has(path) &&
         exclusions.isGitIgnored(path, isDirectory);
-      if (isIgnored && exclusions.followsGit) {
+      if (isIgnored && (exclusions.followsGit || isPublished)) {
         if (!outputs.some((output) => isWithin(path, output))) gitIgnored.push(shown);
         continue;
       }

@@ -49,6 +49,7 @@
  * | a program that is a directory                   | `static_site.ts`         |
  * | its files in a release                          | `site_files.ts`          |
  * | its files in development                        | `project_files.ts`       |
+ * | those that it hides                             | `private_files.ts`       |
  * | verifying and caching files of releases         | `stored_files.ts`        |
  * | media types, conditions and ranges              | `file_response.ts`       |
  * | streaming a file                                | `file_source.ts`         |

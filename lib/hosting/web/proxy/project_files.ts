@@ -1,9 +1,5 @@
 import { createReadStream } from "node:fs";
-import { decodeFile, isWithin, TEXT_FILE_BYTES } from "../../../base/core/mod.ts";
-import { readWholeSync } from "../../../base/whole_files/mod.ts";
 import {
-  CredentialSearch,
-  Exclusions,
   isDataDirectory,
   loadPatterns,
   type NewPatterns,
@@ -11,6 +7,7 @@ import {
 } from "../../exclusions/mod.ts";
 import type { StaticPlan } from "../types.ts";
 import type { ServedFile } from "./file_response.ts";
+import { exclusionsOf, hasCredential } from "./private_files.ts";
 import type { SiteFiles } from "./site_files.ts";
 
 /**
@@ -44,7 +41,9 @@ export class ProjectFiles implements SiteFiles {
         if (info.isSymlink) return undefined;
         if (info.isDirectory && isDataDirectory(PROJECT_DISK, at)) return undefined;
       }
-      if (!info?.isFile || this.#isExcluded(path) || hasCredential(at, info.size)) return undefined;
+      // The ignore files are read again, since they may have been edited.
+      const isExcluded = exclusionsOf(this.#plan, this.#newPatterns, PROJECT_DISK, this.#root);
+      if (!info?.isFile || isExcluded(path) || hasCredential(at, info.size)) return undefined;
     } catch {
       return undefined;
     }
@@ -60,26 +59,4 @@ export class ProjectFiles implements SiteFiles {
       },
     };
   }
-
-  /** Reads the ignore files again, since they may have been edited. */
-  #isExcluded(path: string): boolean {
-    const { directory, needed = [] } = this.#plan;
-    if (directory !== "." || needed.some((each) => isWithin(path, each))) return false;
-    const ignoreFile = `${this.#root}/.musterignore`;
-    const exclusions = new Exclusions(this.#newPatterns, {
-      files: PROJECT_DISK,
-      directory: this.#root,
-      ignored: PROJECT_DISK.info(ignoreFile) && decodeFile(readWholeSync(ignoreFile)),
-      hasInstall: false,
-      needed: { paths: [], code: [], lines: [] },
-    });
-    return exclusions.ruleFor(path, false) !== undefined ||
-      (exclusions.followsGit && exclusions.isGitIgnored(path, false));
-  }
-}
-
-/** A large file, such as a video, is not searched at each request. */
-function hasCredential(path: string, size: number): boolean {
-  return size <= TEXT_FILE_BYTES &&
-    new CredentialSearch().add(readWholeSync(path)).found !== undefined;
 }

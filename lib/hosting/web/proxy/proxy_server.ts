@@ -223,7 +223,7 @@ export class ProxyServer implements ExchangeContext {
     route.assets = store && assets && new Assets(store, assets, this.#files);
     if (plan !== undefined) {
       const files = store && plan.index
-        ? new ReleaseFiles(store.directory, plan.index, this.#files)
+        ? await ReleaseFiles.open(store.directory, plan, this.#files)
         : await (await import("./project_files.ts")).ProjectFiles.open(this.#facts.project, plan);
       route.site = new StaticSite(plan, route.prefix, files, route.assets);
     }

@@ -65,8 +65,10 @@ const CASES: readonly Case[] = [
     left: "dump.sql",
   },
   { git: "a\nb/*\nkey", web: SITE, ignored: "!a/*.js\n!/b/", sent: "a/a.js b/c", left: "key a/b" },
-  { git: "dist", web: SITE, ignored: "key", sent: "dist/a", left: "key" },
-  { git: "dist", web: SITE, ignored: "", sent: "dist/a", left: "" },
+  { git: "dist", web: { command: "serve" }, ignored: "key", sent: "dist/a", left: "key" },
+  { git: "dist", web: { command: "serve" }, ignored: "", sent: "dist/a", left: "" },
+  { git: "*.sql\nb", web: SITE, ignored: "a\n!b", sent: "b", left: "a dump.sql" },
+  { git: "*.sql", web: SITE, ignored: "", sent: "a", left: "dump.sql .gitignore b/.gitignore" },
 ];
 
 function write(path: string, contents: string | Uint8Array = ""): void {
