@@ -7,6 +7,8 @@ const MESSAGE_LENGTH = 300;
 const NO_TLS = /^(SSL_NOT_SUPPORTED|HANDSHAKE_NO_SSL)/;
 /** The messages of a handshake that has found no common version or cipher. */
 const NO_AGREEMENT = /handshake.?failure|protocol.?version|insufficient.?security|incompatible/i;
+/** Where no certificate is verified, these mean that the runtime refuses its key, as too short. */
+const UNUSABLE_KEY = /^(self.signed certificate|unable to (verify|get) .*certificate)/;
 
 /**
  * The fixes for errors that waiting does not cure, by `CODE message`. PgBouncer gives every error
@@ -59,12 +61,13 @@ export function refusal(message: string): ClusterError {
 }
 
 /**
- * Whether `prefer` goes on without TLS, as in libpq: the server has none, shares no version or
- * cipher with the runtime, or has no rule in `pg_hba.conf` for it. A lost connection or a wrong
- * password never leads to an unencrypted login.
+ * Whether `prefer` goes on without TLS, as in libpq: the server has none, shares no version, cipher
+ * or key size with the runtime, or has no rule in `pg_hba.conf` for it. A lost connection or a
+ * wrong password never leads to an unencrypted login.
  */
 export function isTlsUnusable({ code = "", message }: Error & { code?: string }): boolean {
   if (code === "28000") return message.includes("pg_hba.conf");
+  if (UNUSABLE_KEY.test(message)) return true;
   return NO_TLS.test(code) || (/SSL|TLS|EPROTO/.test(code) && NO_AGREEMENT.test(message));
 }
 

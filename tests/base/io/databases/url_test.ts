@@ -1,6 +1,7 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
 import fc from "fast-check";
 import { databaseUrlOf } from "../../../../lib/messaging/sql/mod.ts";
+import { isTlsUnusable } from "../../../../lib/base/io/databases/failures.ts";
 import { type DatabaseUrl, parseDatabaseUrl } from "../../../../lib/base/io/databases/url.ts";
 import { parseDatabaseAddress } from "../../../../lib/messaging/queues/postgres/address.ts";
 
@@ -139,4 +140,14 @@ Deno.test("no part of a password is quoted, even if it is not escaped", () => {
     }),
     { seed: 1, numRuns: 2_000 },
   );
+});
+
+Deno.test("prefer goes without TLS if the runtime refuses the server's short key", () => {
+  const fallsBack = (code: string, message: string) =>
+    isTlsUnusable(Object.assign(new Error(message), { code }));
+  // What Deno says of an RSA key of 1,024 bits, although it was told to verify nothing.
+  assert(fallsBack("DEPTH_ZERO_SELF_SIGNED_CERT", "self-signed certificate"));
+  assert(fallsBack("UNABLE_TO_VERIFY_LEAF_SIGNATURE", "unable to verify the first certificate"));
+  assert(fallsBack("HANDSHAKE_SSL_ERROR", "self-signed certificate in certificate chain"));
+  assert(!fallsBack("HANDSHAKE_SSL_ERROR", "read ECONNRESET"));
 });
