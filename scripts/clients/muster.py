@@ -58,7 +58,6 @@ from typing import Any, Callable, Iterator, NoReturn, Sequence
 from typing import Any, Callable, NamedTuple
 from typing import Any, Callable, Protocol
 from typing import Any, Dict
-from typing import Any, Iterator
 from typing import Any, Iterator, NamedTuple
 from typing import Any, Literal, NamedTuple
 from typing import Any, Protocol
@@ -81,6 +80,7 @@ import json
 import math
 import os
 import queue
+import random
 import re
 import selectors
 import signal
@@ -184,6 +184,20 @@ class Cancellation(threading.Event):
     def wait_beside(self, other: Cancellation) -> None:
         """Waits until either event is set."""
         Deadline(None, self, other).sleep(math.inf)
+
+
+class Expiry(Cancellation):
+    """Sets itself when it is read too late: the thread that sets it may have been paused."""
+
+    is_due: Callable[[], bool] | None = None
+
+    def is_set(self) -> bool:
+        if self.is_due and not super().is_set() and self.is_due():
+            self.set()
+        return super().is_set()
+
+    def wait(self, timeout: float | None = None) -> bool:
+        return self.is_set() or super().wait(timeout)
 
 
 # Set in a thread that works for an asyncio task, so that cancelling the task reaches any operation.
@@ -765,6 +779,7 @@ PING_S = 2  # Of silence, before each ping.
 PINGS = 2  # Unanswered ones that end a connection, so that work goes on elsewhere within 10 s.
 UPLOAD_BYTES_PER_PING = 250_000  # A ping may wait behind an upload on a link of 1 Mbit/s.
 UPLOAD_PINGS = 5  # The most that an upload adds: enough for the largest message.
+PAUSED_S = 0.5  # A ping is this late only if the process was paused.
 PONG = b'{"type":"pong"}'
 
 # select() fails on descriptors above 1023. Windows has neither that limit nor poll().
@@ -777,6 +792,9 @@ class Channel(Protocol):
     def read(self) -> bytes: ...
 
     def write(self, data: bytes) -> None: ...
+
+    def was_paused(self) -> bool:
+        """Whether this process was paused, so that the channel may have ended unnoticed."""
 
     def shutdown(self) -> None:
         """Makes reads and writes fail. Any thread may call it."""
@@ -802,6 +820,9 @@ class StdioChannel:
         self._output.write(data + b"\n")
         self._output.flush()
 
+    def was_paused(self) -> bool:
+        return False
+
     def shutdown(self) -> None:
         """Does nothing: the node ends the stream."""
 
@@ -814,6 +835,7 @@ class SocketChannel:
         self._read_timeout = read_timeout
         self._ping: Callable[[], object] | None = None
         self._unanswered_bytes = 0
+        self._late_at = math.inf  # For the reader to wake up.
         self._socket = connection
         self._buffer = bytearray()
         self._mutex = threading.Lock()  # OpenSSL allows one thread per connection at a time.
@@ -839,6 +861,9 @@ class SocketChannel:
             sent = self._when_ready(self._socket.send, rest, selectors.EVENT_WRITE, WRITE_STALL_S)
             rest = rest[sent:]
 
+    def was_paused(self) -> bool:
+        return steady_time() > self._late_at
+
     def shutdown(self) -> None:
         with self._mutex, suppress(OSError):
             self._socket.shutdown(socket.SHUT_RDWR)
@@ -862,6 +887,9 @@ class SocketChannel:
         # Pings are counted, not seconds: this process may be the one that was paused.
         pings, most = 0, PINGS
         while True:
+            # It stays late: what arrived during a pause does not show that the node is still there.
+            if self._ping and (now := steady_time()) <= self._late_at:
+                self._late_at = now + PING_S + PAUSED_S
             try:
                 chunk = self._when_ready(
                     self._socket.recv, READ_BYTES, selectors.EVENT_READ, self._read_timeout
@@ -2052,7 +2080,6 @@ class Peer:
 
     def __init__(self, channel: Channel) -> None:
         self.channel = channel
-        self.cluster: str | None = None
         self.retired = Cancellation()  # Set once new requests must go elsewhere.
         self.ended = threading.Event()  # Set once it is closed and its branches are given up.
         self.participant: Participant | None = None
@@ -2383,26 +2410,46 @@ def check_version(greeting: Message) -> None:
 
 
 DIAL_S = 2  # For each address.
+PATIENCE_S = 10  # For a node that has accepted the connection, or is still joining a cluster.
+# Between failed dials. The pause stays near a quarter of the outage so far.
+FIRST_PAUSE_S, PAUSE_GROWTH, LONGEST_PAUSE_S = 0.05, 1.25, 2.0
 DISCOVERED_MEMBERS = 8  # Enough to include every voter.
+FINAL_REFUSALS = ("PROTOCOL_MISMATCH", "OTHER_CLUSTER")  # Waiting for other members would not help.
+
+_jitter = random.SystemRandom()  # Processes may share a seed, and the program's is not ours to use.
+
+
+class _SharedDial:
+    """Opens the shared connection, free of the deadlines of the requests that wait for it."""
+
+    def __init__(self) -> None:
+        self.done = Cancellation()
+        self.error: BaseException | None = None
 
 
 class Connector:
-    """Keeps one shared connection, and opens dedicated ones on request."""
+    """Keeps one shared connection, and opens dedicated ones on request.
+
+    It stays with the cluster that answers first: leases and revisions mean nothing in another.
+    """
 
     def __init__(self, addresses: list[Address], credentials: Credentials | None) -> None:
         self._addresses = addresses
         self._credentials = credentials
         self._discovered: list[Address] = []
-        self._cluster: str | None = None  # That of the discovered members.
+        self._cluster: str | None = None
         self._tried_at: dict[Address, float] = {}
-        self._is_closed = False
+        self._pause_s = 0.0  # Zero unless the last dial failed.
+        self._dial_at = -math.inf
+        self._closed = Cancellation()
         self._peer: Peer | None = None
-        self._dialing = threading.Lock()
+        self._dialing: _SharedDial | None = None
+        self._mutex = threading.Lock()  # Guards the two fields above.
 
     def ask(
         self, message: Message, deadline: Deadline, on_peer: Callable[[Peer], None] | None = None
     ) -> Any:
-        """Delivers a request at most once. `on_peer` sees the connection first, and may raise."""
+        """Delivers a request at most once. `on_peer` sees the connection first."""
         while True:
             peer = self._shared(deadline)
             if on_peer:
@@ -2424,27 +2471,48 @@ class Connector:
 
     def dial(self, deadline: Deadline, *requests: Message) -> Peer:
         """Connects to the next member that accepts the hello and the requests."""
+        give_up_at = steady_time() + PATIENCE_S
+        while True:
+            deadline.sleep(self._dial_at - steady_time())
+            try:
+                peer = self._dial_each(deadline, requests)
+            except ClusterError as error:
+                pause_s = min(max(self._pause_s * PAUSE_GROWTH, FIRST_PAUSE_S), LONGEST_PAUSE_S)
+                self._pause_s = pause_s
+                self._dial_at = steady_time() + _jitter.uniform(pause_s / 2, pause_s)
+                if error.code != "NOT_A_MEMBER" or self._dial_at > give_up_at:
+                    raise
+            else:
+                self._pause_s, self._dial_at = 0, -math.inf
+                return peer
+
+    def _dial_each(self, deadline: Deadline, requests: tuple[Message, ...]) -> Peer:
         failures: list[str] = []
         refusals: list[ClusterError] = []
         candidates = self._candidates()
+        # A busy node queues handshakes, and giving one up wastes its work.
+        each_s = PATIENCE_S if self._pause_s or len(candidates) == 1 else DIAL_S
         for address in candidates:
             if failures and not deadline.remaining:
                 break
             deadline.check()
             self._tried_at[address] = time.perf_counter()
             try:
-                return self._open(address, min(DIAL_S, deadline.remaining), requests)
+                return self._open(address, deadline.narrow(each_s), requests)
             except (OSError, ValueError, ClusterError) as error:
                 failures.append(f"{address} ({error})")
-                if isinstance(error, ClusterError) and not error.retryable:
+                if isinstance(error, ClusterError):
                     refusals.append(error)
         for refusal in refusals:
-            if refusal.code == "PROTOCOL_MISMATCH":  # Waiting for the other members would not help.
+            if refusal.code in FINAL_REFUSALS:
                 raise ClusterError(refusal.code, refusal.message, started=False)
         text = f"Cannot connect to {', '.join(failures)}"
-        if len(refusals) == len(candidates):
+        if sum(not refusal.retryable for refusal in refusals) == len(candidates):
             raise ClusterError(refusals[0].code, text, started=False)
-        raise ClusterError("NO_CLUSTER", text, True, started=False)
+        is_joining = any(refusal.code == "NOT_A_MEMBER" for refusal in refusals)
+        raise ClusterError(
+            "NOT_A_MEMBER" if is_joining else "NO_CLUSTER", text, True, started=False
+        )
 
     def start(self, peer: Peer, handlers: Handlers, concurrency: int) -> None:
         """Starts reading from a connection, and asks it for the other members."""
@@ -2453,8 +2521,8 @@ class Connector:
         peer.send({"type": "members"})
 
     def close(self) -> None:
-        with self._dialing:
-            self._is_closed = True
+        with self._mutex:
+            self._closed.set()
             if self._peer:
                 self._peer.close()
 
@@ -2464,7 +2532,6 @@ class Connector:
         alive = [member for member in page["members"] if member["state"] == "alive"]
         alive.sort(key=lambda member: member["role"] not in ("master", "voter"))
         found = [parse_address(member["address"]) for member in alive[:DISCOVERED_MEMBERS]]
-        self._cluster = page.get("cluster")
         self._discovered = [address for address in found if address not in self._addresses]
         self._tried_at = {each: self._tried_at.get(each, 0) for each in self._addresses + found}
 
@@ -2478,29 +2545,60 @@ class Connector:
         ]
 
     def _shared(self, deadline: Deadline) -> Peer:
-        peer = self._peer
-        if peer and not peer.retired.is_set():
-            return peer
-        with deadline.holding(self._dialing):
-            if self._is_closed:
-                raise ClusterError("CANCELLED", "The client was closed", started=False)
-            if self._peer is None or self._peer.retired.is_set():
-                peer = self.dial(deadline)
-                self.start(peer, {}, 0)
-                self._peer = peer
-            return self._peer
+        while True:
+            peer = self._peer
+            if peer and not peer.retired.is_set():
+                if not peer.channel.was_paused():
+                    return peer
+                peer.retire()
+            deadline.check()
+            with self._mutex:
+                if self._closed.is_set():
+                    raise ClusterError("CANCELLED", "The client was closed", started=False)
+                if self._peer is not peer:
+                    continue
+                if self._dialing is None:
+                    dial = _SharedDial()
+                    spawn(partial(self._dial_shared, dial))
+                    self._dialing = dial
+                dial = self._dialing
+            deadline.narrow(math.inf, dial.done).sleep(math.inf)
+            if isinstance(error := dial.error, ClusterError):  # Each waiter may change its copy.
+                raise ClusterError(error.code, error.message, error.retryable, started=False)
+            if error:
+                raise error
+            if not dial.done.is_set() and not deadline.cancelled:
+                addresses = ", ".join(map(str, self._addresses))
+                text = f"Cannot connect to {addresses} (no answer in time)"
+                raise ClusterError("NO_CLUSTER", text, True, started=False)
 
-    def _open(self, address: Address, timeout: float, requests: tuple[Message, ...]) -> Peer:
+    def _dial_shared(self, dial: _SharedDial) -> None:
+        peer = None
+        try:
+            peer = self.dial(Deadline(None, self._closed))
+            self.start(peer, {}, 0)
+        except BaseException as error:
+            peer, dial.error = None, error
+        with self._mutex:
+            self._peer, self._dialing = peer, None
+            if peer and self._closed.is_set():
+                peer.close()
+        dial.done.set()
+
+    def _open(self, address: Address, deadline: Deadline, requests: tuple[Message, ...]) -> Peer:
+        timeout = deadline.remaining
+
         def connect() -> socket.socket:
-            connection = socket.create_connection(address, timeout)
+            connection = socket.create_connection(address, min(DIAL_S, timeout))
+            connection.settimeout(timeout)
             connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             return connection
 
         hello: Message = {"type": "hello", "protocol": 1, "role": "client"}
         hello["version"] = CLUSTER_VERSION
         hello["capabilities"] = [*CAPABILITIES, "transactions", "one-phase"]
-        if address not in self._addresses:
-            hello["cluster"] = self._cluster  # Another cluster may have the address by now.
+        if self._cluster:
+            hello["cluster"] = self._cluster
         if self._credentials:
             channel = SocketChannel(self._credentials.connect(connect), timeout)
             hello["token"] = self._credentials.token.credential
@@ -2511,7 +2609,7 @@ class Connector:
             peer.send(hello)
             welcome = unwrap(peer.read())
             check_version(welcome)
-            peer.cluster = welcome.get("cluster")
+            self._pin(welcome.get("cluster"))
             for request in requests:
                 peer.send(request)
                 unwrap(peer.read())
@@ -2521,6 +2619,13 @@ class Connector:
         # In a thread of its own, because a write may block.
         channel.watch(lambda: spawn(lambda: peer.send({"type": "ping"})))
         return peer
+
+    def _pin(self, cluster: str | None) -> None:
+        if cluster is None:  # It may yet join another cluster, and take the connection with it.
+            raise ClusterError("NOT_A_MEMBER", "it is still joining a cluster", True)
+        self._cluster = self._cluster or cluster
+        if cluster != self._cluster:
+            raise ClusterError("OTHER_CLUSTER", f"The node belongs to cluster {cluster}")
 
 
 WHOLE_ATTEMPT = 0.9  # The part of an attempt's timeout that counts as all of it.
@@ -2607,7 +2712,6 @@ class Session:
         body: Message,
         deadline: Deadline,
         service: str = "muster.kv",
-        on_peer: Callable[[Peer], None] | None = None,
         traceparent: str | None = None,
     ) -> Message:
         """Sends a request that is safe to repeat until a member answers it."""
@@ -2621,7 +2725,7 @@ class Session:
         backoff, in_doubt = MIN_BACKOFF_S, False
         while True:
             try:
-                answer = self._attempt(call, deadline, attempt_s, on_peer)
+                answer = self._attempt(call, deadline, attempt_s)
                 break
             except ClusterError as error:
                 in_doubt = in_doubt or error.in_doubt
@@ -2641,20 +2745,12 @@ class Session:
             )
         raise refusal
 
-    def _attempt(
-        self,
-        call: Message,
-        deadline: Deadline,
-        whole_s: float,
-        on_peer: Callable[[Peer], None] | None,
-    ) -> Message:
+    def _attempt(self, call: Message, deadline: Deadline, whole_s: float) -> Message:
         deadline = deadline.narrow(whole_s)
         used: list[tuple[Peer, float]] = []
 
         def note_peer(peer: Peer) -> None:
             used.append((peer, steady_time()))
-            if on_peer:
-                on_peer(peer)
 
         try:
             answer: Message = self.connector.ask(call, deadline, note_peer)
@@ -2748,7 +2844,6 @@ class Watch:
         self._query: Message = {"op": "watch", **query}
         self._changes: deque[Change] = deque()
         self._closed = Cancellation()
-        self._cluster: str | None = None
         self._poll(0, deadline)  # Fixes the starting revision before the caller goes on.
 
     def __enter__(self) -> Watch:
@@ -2782,20 +2877,11 @@ class Watch:
 
     def _poll(self, wait_ms: int, deadline: Deadline) -> None:
         query = {**self._query, "waitMs": wait_ms}
-        answer = self._session.request(query, deadline, on_peer=self._check_cluster)
+        answer = self._session.request(query, deadline)
         self._query.update(fromRevision=answer["nextRevision"], skip=answer.get("skip", 0))
         for event in answer["events"]:
             self._changes.append(
                 Change(event["type"], event["key"], event.get("value"), event["revision"])
-            )
-
-    def _check_cluster(self, peer: Peer) -> None:
-        if peer.cluster is None:
-            raise ClusterError("NOT_A_MEMBER", "The node is still joining a cluster", True)
-        self._cluster = self._cluster or peer.cluster
-        if peer.cluster != self._cluster:
-            raise ClusterError(
-                "OTHER_CLUSTER", "The watch began in another cluster: start a new one"
             )
 
 
@@ -3577,7 +3663,7 @@ class SteppedJob(Protocol):
     message: Message
     traceparent: str | None
     checkpoint: Any
-    cancelled: Cancellation
+    cancelled: Expiry
 
     def save(self, checkpoint: Any) -> None: ...
 
@@ -4118,7 +4204,8 @@ class Job:
         self.traceparent: str | None = delivery.get("traceparent")
         self.checkpoint: Any = delivery.get("checkpoint")
         self.deadline = steady_time() + timeout
-        self.cancelled = Cancellation()  # Set when the handler must stop.
+        self.cancelled = Expiry()  # Set when the handler must stop.
+        self._is_aborted = False
         self._on_abort: Callable[[], object] = lambda: None
         self._holder = holder
         self._writer = JobWriter(self.token, holder, self.cancelled)
@@ -4221,8 +4308,8 @@ class Job:
         self._settle(action="release", delayMs=milliseconds(delay))
 
     def _abort(self, is_timeout: bool = False) -> None:
-        if not self.cancelled.is_set():
-            self._is_timed_out = is_timeout
+        if not self._is_aborted:
+            self._is_aborted, self._is_timed_out = True, is_timeout
             self.cancelled.set()
             self._on_abort()
             self._state.notify()
@@ -4630,13 +4717,14 @@ class Lease:
         if not 0.5 <= ttl <= 86_400:
             raise ValueError(f"Invalid ttl {ttl}: it must be 0.5 to 86400 seconds")
         self.ttl = ttl
-        self.lost = Cancellation()  # Set on loss, not on `revoke`.
+        self.lost = Expiry()  # Set on loss, not on `revoke`.
         self.ended = Cancellation()  # Set on either.
         self._session = session
         self._failure = "it was not renewed in time"
         self._renewed_at = steady_time()
         grant = {"type": "lease-grant", "ttlMs": round(ttl * 1_000)}
         self.id: int = session.apply(grant, deadline.narrow(self._remaining))["result"]["lease"]
+        self.lost.is_due = lambda: self._remaining <= 0 and not self.ended.is_set()
         session.on_close.add(self._on_client_close)
         spawn(self._keep_alive)
 
@@ -4939,6 +5027,7 @@ class Consumer:
             self.check_lease()  # After a pause, these jobs may belong to another consumer.
             for delivery in [] if self._reason else reply["jobs"]:
                 job = Job(self._worker.queue, delivery, reply["runTimeoutMs"] / 1_000, self)
+                job.cancelled.is_due = self._has_expired
                 spawn(partial(self._run, job))
                 self.jobs[job.token] = job
             self._changed.notify()
@@ -4955,11 +5044,14 @@ class Consumer:
                 self._changed.notify()
             self._worker.slot_freed.set()
 
+    def _has_expired(self) -> bool:
+        return steady_time() >= self._held_until
+
     def check_lease(self) -> None:
         if not self._reason and self._worker.session.closed.is_set():
             # Calls fail from then on, before this consumer is closed.
             self.abort(ClusterError("SHUTTING_DOWN", "The worker is closed"))
-        if not self._reason and steady_time() >= self._held_until:
+        if not self._reason and self._has_expired():
             self.abort(ClusterError("LEASE_NOT_FOUND", "No heartbeat was confirmed in time"))
 
     def _supervise(self) -> None:
@@ -4983,6 +5075,7 @@ class Consumer:
                 sent_at = steady_time()
                 reply = self.send({"op": "heartbeat", "consumer": self._id})
                 with self._changed:
+                    self.check_lease()  # A handler may have seen it expire.
                     self._held_until = sent_at + self._lease_s
                     for token in self.jobs.keys() & reply["cancelled"]:
                         self.jobs[token]._abort()
@@ -5851,7 +5944,7 @@ class Client:
                 try:
                     peer = session.connector.dial(deadline, offer)
                 except ClusterError as error:
-                    is_final = peer is None or error.code == "PROTOCOL_MISMATCH"
+                    is_final = peer is None or error.code in FINAL_REFUSALS
                     if is_final and not deadline.cancelled:
                         raise
                     deadline.sleep(REOFFER_S)

@@ -15,6 +15,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"io"
 	"log"
 	"math"
@@ -35,40 +36,82 @@ import (
 	"time"
 )
 
-// discoveredMembers is enough to include every voter.
-const discoveredMembers = 8
+const (
+	discoveredMembers = 8 // enough to include every voter
 
-// An addressBook decides which member to try next.
+	// Between failed dials. The pause stays near a quarter of the outage so far.
+	firstPause, longestPause = 50 * time.Millisecond, 2 * time.Second
+)
+
+// An addressBook decides which member to try next, and when.
 type addressBook struct {
 	mutex      sync.Mutex
-	discovered []candidate
+	discovered []string
 	tried      map[string]int // the number of the latest attempt, by address
 	attempts   int
+	cluster    string        // the first to answer: leases and revisions mean nothing in another
+	pause      time.Duration // zero unless the last dial failed
+	dialAt     time.Time
 }
 
-type candidate struct {
-	address string
-	cluster string // of a discovered member, since another cluster may have its address by now
+// pin rejects a node that is not in the client's cluster.
+func (b *addressBook) pin(cluster string) error {
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	if cluster == "" { // It may yet join another cluster, and take the connection with it.
+		return &Error{Code: "NOT_A_MEMBER", Message: "it is still joining a cluster", Retryable: true}
+	}
+	if b.cluster != "" && b.cluster != cluster {
+		return &Error{Code: "OTHER_CLUSTER", Message: "The node belongs to cluster " + cluster}
+	}
+	b.cluster = cluster
+	return nil
+}
+
+func (b *addressBook) pinned() string {
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	return b.cluster
+}
+
+// nextDial returns the time until the next dial, and whether the last one failed.
+func (b *addressBook) nextDial() (time.Duration, bool) {
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	return time.Until(b.dialAt), b.pause > 0
+}
+
+// dialed backs off after a failure, with jitter, since all clients lose a node at once.
+func (b *addressBook) dialed(err error) {
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	if err == nil {
+		b.pause, b.dialAt = 0, time.Time{}
+		return
+	}
+	b.pause = clamp(b.pause+b.pause/4, firstPause, longestPause)
+	jitter := time.Duration(new(maphash.Hash).Sum64() % uint64(b.pause/2)) // math/rand may be unseeded.
+	b.dialAt = time.Now().Add(b.pause - jitter)
 }
 
 // candidates lists the least recently tried first. Discovered members come last: NAT may hide them.
-func (b *addressBook) candidates(configured []string) []candidate {
+func (b *addressBook) candidates(configured []string) []string {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
-	var all []candidate
+	var all []string
 	tried := map[string]int{} // Rebuilt, so that former members are forgotten.
 	for _, address := range configured {
-		all, tried[address] = append(all, candidate{address: address}), b.tried[address]
+		all, tried[address] = append(all, address), b.tried[address]
 	}
 	for _, member := range b.discovered {
-		if _, isListed := tried[member.address]; !isListed {
-			all, tried[member.address] = append(all, member), b.tried[member.address]
+		if _, isListed := tried[member]; !isListed {
+			all, tried[member] = append(all, member), b.tried[member]
 		}
 	}
 	b.tried = tried
-	for _, group := range [][]candidate{all[:len(configured)], all[len(configured):]} {
+	for _, group := range [][]string{all[:len(configured)], all[len(configured):]} {
 		sort.SliceStable(group, func(i, j int) bool {
-			return tried[group[i].address] < tried[group[j].address]
+			return tried[group[i]] < tried[group[j]]
 		})
 	}
 	return all
@@ -90,12 +133,12 @@ func (b *addressBook) discover(m message) {
 	if json.Unmarshal(m.raw, &page) != nil || page.LocalToken {
 		return
 	}
-	var found []candidate
+	var found []string
 	for _, wantsVoters := range []bool{true, false} {
 		for _, member := range page.Members {
 			isVoter := member.Role == "master" || member.Role == "voter"
 			if member.State == "alive" && isVoter == wantsVoters && len(found) < discoveredMembers {
-				found = append(found, candidate{member.Address, m.Cluster})
+				found = append(found, member.Address)
 			}
 		}
 	}
@@ -354,23 +397,26 @@ func readLogin(name string) (Config, error) {
 }
 
 const (
-	dialTimeout  = 2 * time.Second // for each address
+	dialTimeout  = 2 * time.Second  // for each address
+	patience     = 10 * time.Second // for a node that has accepted the connection, or is still joining a cluster
 	writeTimeout = 30 * time.Second
 
-	pingInterval       = 2 * time.Second // of silence, before each ping
-	unansweredPings    = 2               // end a connection, so that work goes on elsewhere within 10 s
-	uploadBytesPerPing = 250_000         // a ping may wait behind an upload on a link of 1 Mbit/s
-	uploadPings        = 5               // the most that an upload adds: enough for the largest message
+	pingInterval       = 2 * time.Second        // of silence, before each ping
+	pausedAfter        = 500 * time.Millisecond // a ping is this late only if the process was paused
+	unansweredPings    = 2                      // end a connection, so that work goes on elsewhere within 10 s
+	uploadBytesPerPing = 250_000                // a ping may wait behind an upload on a link of 1 Mbit/s
+	uploadPings        = 5                      // the most that an upload adds: enough for the largest message
 )
 
 // A connection carries frames to and from one member.
 type connection struct {
 	unansweredBytes int64 // sent since the last read; atomic, and first for its alignment
+	lateAt          int64 // for the reader to wake up, as time since openedAt, or 0; atomic
 	*peer
-	cluster string
-	socket  net.Conn // nil for the pipes of a worker
-	reader  *bufio.Reader
-	frames  chan outgoingFrame
+	openedAt time.Time
+	socket   net.Conn // nil for the pipes of a worker
+	reader   *bufio.Reader
+	frames   chan outgoingFrame
 }
 
 type outgoingFrame struct {
@@ -378,23 +424,21 @@ type outgoingFrame struct {
 	written chan error
 }
 
-func openConnection(
-	ctx context.Context, to candidate, access *credentials, handlers map[string]Handler, options []ServeOption,
+func (from *connector) open(
+	ctx context.Context, address string, handlers map[string]Handler, options []ServeOption,
 ) (*connection, error) {
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-	defer cancel()
-	c := &connection{frames: make(chan outgoingFrame)}
+	c := &connection{frames: make(chan outgoingFrame), openedAt: time.Now()}
 	hello := Fields{"type": "hello", "protocol": 1, "role": "client", "version": clusterVersion,
 		"capabilities": withMeta(transactionalCapabilities, options)}
-	if to.cluster != "" {
-		hello["cluster"] = to.cluster
+	if cluster := from.book.pinned(); cluster != "" {
+		hello["cluster"] = cluster
 	}
-	var err error
-	if access == nil {
-		c.socket, err = new(net.Dialer).DialContext(ctx, "tcp", to.address)
-	} else {
-		c.socket, err = access.dial(ctx, to.address)
-		hello["token"] = access.secret
+	plain, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", address)
+	if c.socket = plain; err == nil && from.credentials != nil {
+		hello["token"] = from.credentials.secret
+		if c.socket, err = from.credentials.secure(ctx, plain); err != nil {
+			plain.Close()
+		}
 	}
 	if err != nil {
 		return nil, err
@@ -402,7 +446,7 @@ func openConnection(
 	c.peer, c.reader = newPeer(handlers, c.writeFrame), bufio.NewReader(pingingReader{c})
 	go c.writeLoop()
 	greeted := make(chan error, 1)
-	go func() { greeted <- c.greet(hello) }()
+	go func() { greeted <- c.greet(hello, &from.book) }()
 	select {
 	case err = <-greeted:
 	case <-ctx.Done():
@@ -415,19 +459,34 @@ func openConnection(
 	return c, nil
 }
 
-func (c *connection) greet(hello Fields) error {
+func (c *connection) greet(hello Fields, book *addressBook) error {
 	c.notify(hello)
 	welcome, err := c.read()
 	if err != nil {
 		return err
 	}
-	c.cluster = welcome.Cluster
 	if err := welcome.failure(); err != nil {
 		return err
 	}
 	var node greeting
 	_ = json.Unmarshal(welcome.raw, &node)
-	return node.checkVersion()
+	if err := node.checkVersion(); err != nil {
+		return err
+	}
+	return book.pin(welcome.Cluster)
+}
+
+// isUsable retires a connection that may have ended unnoticed while this process was paused.
+func (c *connection) isUsable() bool {
+	if c.isLate(time.Since(c.openedAt)) {
+		c.retire()
+	}
+	return !isClosed(c.retired)
+}
+
+func (c *connection) isLate(age time.Duration) bool {
+	lateAt := time.Duration(atomic.LoadInt64(&c.lateAt))
+	return lateAt > 0 && age > lateAt
 }
 
 // retire sends later requests to another member, which a worker does not have.
@@ -487,7 +546,12 @@ type pingingReader struct{ *connection }
 // Read counts pings, not seconds: this process may be the one that was paused.
 func (r pingingReader) Read(buffer []byte) (int, error) {
 	for pings, most := int64(0), int64(unansweredPings); ; pings++ {
-		_ = r.socket.SetReadDeadline(time.Now().Add(pingInterval))
+		now := time.Now()
+		// It stays late: what arrived during a pause does not show that the node is still there.
+		if age := now.Sub(r.openedAt); !r.isLate(age) {
+			atomic.StoreInt64(&r.lateAt, int64(age+pingInterval+pausedAfter))
+		}
+		_ = r.socket.SetReadDeadline(now.Add(pingInterval))
 		count, err := r.socket.Read(buffer)
 		if count > 0 {
 			atomic.StoreInt64(&r.unansweredBytes, 0)
@@ -566,17 +630,17 @@ type sharedDial struct {
 	err    error
 }
 
-// ask delivers a request at most once. check, if given, sees the connection first.
+// ask delivers a request at most once. onMember, if given, sees the connection first.
 func (c *connector) ask(
-	ctx context.Context, request Fields, check func(*connection) error,
+	ctx context.Context, request Fields, onMember func(*connection),
 ) (message, error) {
 	for {
 		member, err := c.shared(ctx)
-		if err == nil && check != nil {
-			err = check(member)
-		}
 		if err != nil {
 			return message{}, err
+		}
+		if onMember != nil {
+			onMember(member)
 		}
 		m, err := member.ask(ctx, request)
 		if err != nil && member.isSilentFor(stallTimeout) {
@@ -621,7 +685,7 @@ func (c *connector) currentOrDial() (*connection, *sharedDial, error) {
 		return &connection{peer: c.worker}, nil, nil
 	case c.invalid != nil:
 		return nil, nil, c.invalid
-	case c.current != nil && !isClosed(c.current.retired):
+	case c.current != nil && c.current.isUsable():
 		return c.current, nil, nil
 	case c.dialing == nil:
 		ctx, cancel := context.WithCancel(context.Background())
@@ -651,19 +715,42 @@ func (c *connector) dial(ctx context.Context, handlers map[string]Handler, optio
 	if c.invalid != nil {
 		return nil, c.invalid
 	}
+	for giveUpAt := time.Now().Add(patience); ; {
+		pause, hasFailed := c.book.nextDial()
+		if pause > 0 {
+			sleep(ctx, pause)
+		}
+		member, err := c.dialEach(ctx, hasFailed, handlers, options)
+		c.book.dialed(err)
+		if Code(err) != "NOT_A_MEMBER" || time.Now().After(giveUpAt) {
+			return member, err
+		}
+	}
+}
+
+func (c *connector) dialEach(
+	ctx context.Context, isPatient bool, handlers map[string]Handler, options []ServeOption,
+) (*connection, error) {
 	var failures []string
 	var refusals []*Error
-	candidates := c.book.candidates(c.addresses)
-	for _, candidate := range candidates {
+	isJoining := false
+	candidates, timeout := c.book.candidates(c.addresses), dialTimeout
+	if isPatient || len(candidates) == 1 { // A busy node queues handshakes, and giving one up wastes its work.
+		timeout = patience
+	}
+	for _, address := range candidates {
 		if ctx.Err() != nil {
 			break
 		}
-		c.book.markTried(candidate.address)
-		member, err := openConnection(ctx, candidate, c.credentials, handlers, options)
+		c.book.markTried(address)
+		attempt, cancel := context.WithTimeout(ctx, timeout)
+		member, err := c.open(attempt, address, handlers, options)
+		cancel()
 		if err == nil {
 			return member, nil
 		}
-		failures = append(failures, fmt.Sprintf("%s (%v)", candidate.address, err))
+		failures = append(failures, fmt.Sprintf("%s (%v)", address, err))
+		isJoining = isJoining || Code(err) == "NOT_A_MEMBER"
 		if refusal := findError(err); refusal.Code != "" && !refusal.Retryable {
 			refusals = append(refusals, refusal)
 		}
@@ -672,15 +759,22 @@ func (c *connector) dial(ctx context.Context, handlers map[string]Handler, optio
 		return nil, contextError(ctx)
 	}
 	for _, refusal := range refusals {
-		if refusal.Code == "PROTOCOL_MISMATCH" { // Waiting for the other members would not help.
+		if isFinalRefusal(refusal) {
 			return nil, &Error{Code: refusal.Code, Message: refusal.Message, Started: new(bool)}
 		}
 	}
 	failure := unreachable(ctx, strings.Join(failures, ", "))
 	if failure.Retryable && len(refusals) == len(candidates) {
 		failure.Code, failure.Retryable = refusals[0].Code, false
+	} else if failure.Retryable && isJoining {
+		failure.Code = "NOT_A_MEMBER"
 	}
 	return nil, failure
+}
+
+// isFinalRefusal reports whether waiting for the other members would not help.
+func isFinalRefusal(err error) bool {
+	return Code(err) == "PROTOCOL_MISMATCH" || Code(err) == "OTHER_CLUSTER"
 }
 
 func unreachable(ctx context.Context, addresses string) *Error {
@@ -1004,6 +1098,11 @@ func (c *consumer) checkLease() time.Duration {
 	return left
 }
 
+// checked makes a context that ends with the lease check the clock when it is read.
+func (c *consumer) checked(ctx context.Context) context.Context {
+	return checkedContext{ctx, func() { c.checkLease() }}
+}
+
 func (c *consumer) abort(reason error) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
@@ -1083,11 +1182,12 @@ func newCredentials(token string, authority []byte) (*credentials, error) {
 	return c, nil
 }
 
-func (c *credentials) dial(ctx context.Context, address string) (net.Conn, error) {
+func (c *credentials) secure(ctx context.Context, plain net.Conn) (net.Conn, error) {
 	// Certificates name members, not hosts, so verify replaces the standard check.
 	config := &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true,
 		VerifyConnection: c.verify}
-	socket, err := (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", address)
+	socket := tls.Client(plain, config)
+	err := socket.HandshakeContext(ctx)
 	// A plain node answers with this alert, for which crypto/tls exports no type.
 	if err != nil && strings.HasSuffix(err.Error(), "tls: handshake failure") {
 		return nil, &Error{Code: "NOT_SECURED", Message: "it is not secured: omit the token", cause: err}
@@ -1394,7 +1494,7 @@ type delivery struct {
 
 // hold prepares a delivered job for a run, which must stop when running ends.
 func (j *Job) hold(c *consumer, running context.Context) {
-	j.Queue, j.consumer, j.state = c.queue, c, newJobRun(running)
+	j.Queue, j.consumer, j.state = c.queue, c, newJobRun(c.checked(running))
 	j.steps = newJobSteps(j)
 }
 
@@ -1454,7 +1554,7 @@ func (j *Job) run(handler JobHandler, workflow *stepPage) error {
 	var result any
 	err := j.state.supervise(func() (err error) {
 		j.steps.load(workflow)
-		if result, err = handler(ctx, j); err != nil {
+		if result, err = handler(j.consumer.checked(ctx), j); err != nil {
 			_, _ = err.Error(), Code(err) // A nil pointer in an error panics here, where that is recovered.
 		}
 		if diverged := j.steps.divergence(); diverged != nil {
@@ -2793,7 +2893,23 @@ func (c *Client) Lease(ctx context.Context, ttl time.Duration) (*Lease, error) {
 }
 
 // Context returns a context that ends when the lease is lost or revoked.
-func (l *Lease) Context() context.Context { return l.alive }
+func (l *Lease) Context() context.Context { return checkedContext{l.alive, func() { _ = l.Err() }} }
+
+// A checkedContext calls check before it answers, since the goroutine that ends it may be late.
+type checkedContext struct {
+	context.Context
+	check func()
+}
+
+func (c checkedContext) Done() <-chan struct{} {
+	c.check()
+	return c.Context.Done()
+}
+
+func (c checkedContext) Err() error {
+	c.check()
+	return c.Context.Err()
+}
 
 // Err returns LEASE_NOT_FOUND once the lease is lost, even if the background goroutine is late.
 // It returns nil while the lease is held, and after Revoke.
@@ -2992,7 +3108,7 @@ func (c *Client) Serve(
 	for hasOffered := false; ctx.Err() == nil; {
 		member, err := c.offer(ctx, handlers, concurrency, options)
 		if err != nil {
-			isFinal := !hasOffered || Code(err) == "PROTOCOL_MISMATCH"
+			isFinal := !hasOffered || isFinalRefusal(err)
 			if isFinal && ctx.Err() == nil {
 				return err
 			}
@@ -3606,9 +3722,8 @@ type session struct {
 type stateRequest struct {
 	service     string
 	body        Fields
-	wait        time.Duration           // how long the member may hold it
-	check       func(*connection) error // optional: may reject the member
-	traceparent string                  // optional
+	wait        time.Duration // how long the member may hold it
+	traceparent string        // optional
 }
 
 // An outcome is the answer to a read or a command.
@@ -3661,12 +3776,7 @@ func (s *session) attempt(ctx context.Context, r stateRequest) (json.RawMessage,
 	if r.traceparent != "" {
 		call["traceparent"] = r.traceparent
 	}
-	m, err := s.ask(ctx, call, func(member *connection) error {
-		if used, sentAt = member, time.Now(); r.check != nil {
-			return r.check(member)
-		}
-		return nil
-	})
+	m, err := s.ask(ctx, call, func(member *connection) { used, sentAt = member, time.Now() })
 	failure, now := findError(err), time.Now()
 	if used == nil || isClosed(used.retired) || (err != nil && !failure.Retryable) {
 		return m.Body, err
@@ -4983,7 +5093,6 @@ type Change struct {
 type Watcher struct {
 	session *session
 	query   Fields
-	cluster string
 	changes []Change
 }
 
@@ -5026,7 +5135,7 @@ func (w *Watcher) Next(ctx context.Context) (Change, error) {
 func (w *Watcher) poll(ctx context.Context, wait time.Duration) error {
 	ctx, cancel := until(ctx, w.session.closing)
 	defer cancel()
-	request := stateRequest{service: "muster.kv", wait: wait, check: w.checkCluster,
+	request := stateRequest{service: "muster.kv", wait: wait,
 		body: w.query.with(Fields{"op": "watch", "waitMs": wait.Milliseconds()})}
 	answer, err := As[struct {
 		Events             []Change
@@ -5037,17 +5146,6 @@ func (w *Watcher) poll(ctx context.Context, wait time.Duration) error {
 		w.query["fromRevision"], w.query["skip"] = answer.NextRevision, answer.Skip
 	}
 	return err
-}
-
-func (w *Watcher) checkCluster(member *connection) error {
-	if member.cluster == "" {
-		return &Error{Code: "NOT_A_MEMBER", Message: "The node is still joining a cluster", Retryable: true}
-	}
-	if w.cluster != "" && w.cluster != member.cluster {
-		return &Error{Code: "OTHER_CLUSTER", Message: "The watch began in another cluster: start a new one"}
-	}
-	w.cluster = member.cluster
-	return nil
 }
 
 const (

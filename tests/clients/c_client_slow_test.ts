@@ -12,10 +12,12 @@ import { C_CASES, hold, type Run } from "./c_client_cases.ts";
 import { CLIENT_CASES, FAILOVER_CASES } from "./client_cases.ts";
 import { ClientProgram } from "../support/clients/client_program.ts";
 import { testWith } from "./conformance.ts";
+import { CONNECTION_CASES } from "./connection_cases.ts";
 import { HungMember } from "./hung_member.ts";
 import { LIBRARY_CASES } from "./library_cases.ts";
 import { lossyProxy } from "./lossy_proxy.ts";
 import { tokenFor } from "./secured_node.ts";
+import { WELCOME } from "./watched_member.ts";
 
 /** The shared cases that need U+0000, or offers, watches, keys or locks, which C does not have. */
 const LACKS = /whatever text|offers|shared state|numbered|the members|watches/;
@@ -58,6 +60,9 @@ testWith(["cc", "cJSON"], "a C client conforms under sanitizers", async (folder,
     }
     for (const [name, check] of Object.entries(LIBRARY_CASES)) {
       if (LIBRARY_HAS.test(name)) await test.step(name, () => check({ node, client, start }));
+    }
+    for (const [name, check] of Object.entries(CONNECTION_CASES)) {
+      await test.step(name, () => check({ node, client, start }));
     }
     await runAll("plain", client.do.bind(client), node);
     const token = await tokenFor(secured, "admin");
@@ -183,7 +188,7 @@ testWith(["cc", "cJSON"], "a C client conforms under sanitizers", async (folder,
     });
 
     await test.step("a request with a short timeout does not retire the connection", async () => {
-      await using hung = new HungMember();
+      await using hung = new HungMember({ ...WELCOME, cluster: node.cluster });
       await using hasty = start([hung.address, node.address]);
       for (let count = 0; count < 2; count++) {
         assertEquals(await codeOf(hasty.do("enqueue", ["none", 1], { timeoutMs: 10 })), "TIMEOUT");

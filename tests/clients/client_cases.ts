@@ -7,7 +7,7 @@ import { ClientProgram } from "../support/clients/client_program.ts";
 import { HungMember } from "./hung_member.ts";
 import type { Language } from "../support/clients/language.ts";
 import { checkClientVersions } from "./version_cases.ts";
-import { WatchedMember } from "./watched_member.ts";
+import { WatchedMember, WELCOME } from "./watched_member.ts";
 import { SlowService } from "../support/slow_service.ts";
 
 /** What a client has to do with one member that stays. */
@@ -168,8 +168,8 @@ export const FAILOVER_CASES: Readonly<Record<string, (language: Language) => Pro
     language,
   ) => {
     await using cluster = new LocalCluster();
-    await using hangs = new HungMember();
-    const { address } = await cluster.found();
+    const { address, cluster: id } = await cluster.found();
+    await using hangs = new HungMember({ ...WELCOME, cluster: id });
     await using client = new ClientProgram(language, [hangs.address, address]);
     const error = await failureOf(client.call("echo", 1, { timeoutMs: 2_100 }));
     assertEquals([error.code, error.details], ["TIMEOUT", { outcome: "unknown" }]);

@@ -3,6 +3,7 @@ import { isInstalled } from "../support/is_installed.ts";
 import { LocalCluster } from "../support/local_cluster.ts";
 import { watchForcedPath } from "../hosting/workers/direct/forced_path.ts";
 import { CLIENT_CASES, FAILOVER_CASES } from "./client_cases.ts";
+import { CONNECTION_CASES, FROZEN_HOLDER_CASES } from "./connection_cases.ts";
 import { ClientProgram } from "../support/clients/client_program.ts";
 import type { Language } from "../support/clients/language.ts";
 import { LIBRARY_CASES } from "./library_cases.ts";
@@ -61,6 +62,8 @@ export function testLanguage(language: Language): void {
 /** What every library must do. */
 export const ALL_CASES: typeof LIBRARY_CASES = {
   ...LIBRARY_CASES,
+  ...CONNECTION_CASES,
+  ...FROZEN_HOLDER_CASES,
   ...QUEUE_CASES,
   ...WORKFLOW_CASES,
 };

@@ -19,6 +19,7 @@
  * | revoke | id | |
  * | lock | name, ttlMs, waitMs? (0: do not wait) | `{token, lease}` |
  * | lost | name | once the library reports the loss |
+ * | freeze | name | stops its process; once resumed, whether the lock's signal says "lost" |
  * | unlock | name | |
  * | unsendable | "nan" or "huge" | puts such a value at the key "unsendable" |
  * | close | | |

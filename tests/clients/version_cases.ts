@@ -11,7 +11,7 @@ const OLDEST = `0.${CLUSTER_VERSION - 1}.0`;
 const TOO_OLD = `ada runs a Muster before ${OLDEST}, which this library cannot use: ` +
   `upgrade the cluster to ${OLDEST} first, or use the library of its version`;
 const ADA = { protocol: 1, node: { name: "ada" } };
-const WELCOME = { ...ADA, type: "welcome" };
+const WELCOME = { ...ADA, type: "welcome", cluster: "any" };
 const MISMATCHES = [
   { answer: { ...WELCOME, capabilities: ["apps-0.7"] }, message: TOO_OLD },
   { answer: { ...WELCOME, version: CLUSTER_VERSION - 2 }, message: TOO_OLD },

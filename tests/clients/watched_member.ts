@@ -1,7 +1,14 @@
 import { CLUSTER_VERSION } from "../../lib/base/core/mod.ts";
+import { idOf } from "../support/street.ts";
 
 /** The least that a library accepts as an answer to its hello. */
-export const WELCOME: object = { type: "welcome", protocol: 1, version: CLUSTER_VERSION, node: {} };
+export const WELCOME: object = {
+  type: "welcome",
+  protocol: 1,
+  version: CLUSTER_VERSION,
+  cluster: idOf(99),
+  node: { id: idOf(1), name: "ada", address: "127.0.0.1:1" },
+};
 
 /** A member that tells one client who watches it a number of events, and nothing else. */
 export class WatchedMember implements AsyncDisposable {

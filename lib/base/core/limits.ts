@@ -136,7 +136,7 @@ export const TEXT_FILE_BYTES = 4_194_304;
 export const OWN_FILE_BYTES = 4_294_967_296;
 /** Bytes of a `.env` file, also after expansion: about what a system lets a process inherit. */
 export const ENV_FILE_BYTES = 1_048_576;
-/** Milliseconds per dial when a command fails over: shorter than usual, as other members remain. */
+/** Milliseconds for a dial that a client can do without, since it has an answer or a connection. */
 export const REDIAL_MS = 1_000;
 /**
  * Terms skipped after a restore or a forced new cluster: more than can have been lost. Nine billion

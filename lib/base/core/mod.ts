@@ -76,6 +76,7 @@ export * from "./text/text.ts";
 export * from "./text/time_text.ts";
 export * from "./waiting/awake_timer.ts";
 export * from "./waiting/backoff.ts";
+export * from "./waiting/checked_signal.ts";
 export * from "./waiting/ending.ts";
 export * from "./waiting/loop_lag.ts";
 export * from "./waiting/on_abort.ts";

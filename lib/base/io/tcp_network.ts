@@ -155,6 +155,7 @@ export class TcpNetwork implements Network {
           handler.connected(this.#own(connection, standing));
         };
         if (this.#securing === undefined) return connected(conn);
+        handler.accepted?.();
         giveUpSecuring = this.#securing.dial(conn, expected, {
           secured: ({ connection, standing }) => connected(connection, standing),
           failed: (failure) => {

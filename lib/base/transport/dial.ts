@@ -35,6 +35,8 @@ export interface OpenHandler {
 
 /** A link being opened. `cancel` aborts it without calling the handler. */
 export interface DialAttempt extends Timer {
+  /** Whether the peer has accepted the connection. */
+  readonly isAccepted: boolean;
   /** The failure to report if the caller times out after `ms`. */
   timeoutFailure(ms: Millis): LinkFailure;
 }
@@ -58,6 +60,7 @@ export function dial(
 
 /** The dialling side of a handshake, from connecting to the welcome. */
 class Handshake implements DialAttempt {
+  isAccepted = false;
   readonly #handler: OpenHandler;
   readonly #userCheck: UserCheck | undefined;
   #timer: Timer;
@@ -88,6 +91,7 @@ class Handshake implements DialAttempt {
       handler.late(this.timeoutFailure(timeout));
     });
     const connecting = {
+      accepted: () => void (this.isAccepted = true),
       connected: (link: Link) => this.#greet(link, hello),
       failed: (failure: LinkFailure) => this.#fail(failure),
     };
@@ -115,6 +119,7 @@ class Handshake implements DialAttempt {
 
   #greet(link: Link, hello: Message): void {
     this.#link = link;
+    this.isAccepted = true;
     if (this.#isOver) return link.close();
     link.attach({
       closed: (failure) => this.#fail(withoutWelcome(failure)),

@@ -34,6 +34,11 @@ export interface FirstLinkOptions {
    * on, it is worth waiting for a node that may only be overloaded.
    */
   readonly patienceMs?: Millis | undefined;
+  /**
+   * Limits `patienceMs` to nodes that have accepted the connection. While one of those is waited
+   * for, addresses that have failed are dialled again, after the pause that this returns.
+   */
+  readonly redialMs?: (() => Millis) | undefined;
   /** Milliseconds for all addresses together. Default: no bound but `eachMs`. */
   readonly withinMs?: Millis | undefined;
   /** Fails all remaining attempts when aborted. */
@@ -74,9 +79,11 @@ class Race {
   readonly #hello: Message;
   readonly #options: FirstLinkOptions;
   readonly #handler: FirstLinkHandler;
-  /** This and `#underWay` are keyed by address index. */
+  /** This, `#underWay` and `#timers` are keyed by address index. */
   readonly #failed = new Map<number, FailedDial>();
   readonly #underWay = new Map<number, { attempt: DialAttempt; since: Millis }>();
+  /** Ends an attempt that is not accepted in time, or repeats one that has failed. */
+  readonly #timers = new Map<number, Timer>();
   /** The index of the next address. */
   #next = 0;
   #isOver = false;
@@ -143,6 +150,12 @@ class Race {
       return;
     }
     this.#next++;
+    if (this.#dial(at, address) && this.#next < this.#addresses.length) this.#staggerNext();
+  }
+
+  /** Returns whether the attempt is in flight. */
+  #dial(at: number, address: Address): boolean {
+    this.#failed.delete(at);
     const { clock } = this.#ports;
     const since = clock.now();
     const { eachMs, patienceMs = 0 } = this.#options;
@@ -150,9 +163,29 @@ class Race {
       opened: (link, welcome) => this.#opened(at, address, link, welcome),
       failed: (failure, refusal) => this.#failedAt(at, { address, failure, refusal }),
     });
-    if (this.#isOver || this.#failed.has(at)) return;
+    if (this.#isOver || this.#failed.has(at)) return false;
     this.#underWay.set(at, { attempt, since });
-    if (this.#next < this.#addresses.length) this.#staggerNext();
+    if (this.#options.redialMs === undefined) return true;
+    this.#setTimer(at, eachMs, () => {
+      if (attempt.isAccepted) return;
+      attempt.cancel();
+      this.#failedAt(at, { address, failure: attempt.timeoutFailure(eachMs), refusal: undefined });
+    });
+    return true;
+  }
+
+  #redialLater(at: number, address: Address): void {
+    const { redialMs } = this.#options;
+    if (this.#isOver || redialMs === undefined) return;
+    this.#setTimer(at, redialMs(), () => {
+      const isWaiting = [...this.#underWay.values()].some(({ attempt }) => attempt.isAccepted);
+      if (isWaiting) this.#dial(at, address);
+      else this.#redialLater(at, address);
+    });
+  }
+
+  #setTimer(at: number, delayMs: Millis, callback: () => void): void {
+    this.#timers.set(at, this.#ports.clock.setTimer(delayMs, callback));
   }
 
   #staggerNext(): void {
@@ -173,7 +206,9 @@ class Race {
   }
 
   #failedAt(at: number, failed: FailedDial): void {
+    const isAccepted = this.#underWay.get(at)?.attempt.isAccepted === true;
     this.#underWay.delete(at);
+    this.#timers.get(at)?.cancel();
     if (this.#isOver) return;
     this.#failed.set(at, failed);
     const { eachMs, patienceMs = 0 } = this.#options;
@@ -182,6 +217,9 @@ class Race {
       this.#afterRefusal ??= this.#giveUpIn(untried * DIAL_STAGGER_MS + eachMs);
     }
     this.#dialNext();
+    // Two hung nodes would keep the race going forever.
+    const isHung = isAccepted && failed.failure.kind === "timeout";
+    if (!isHung && failed.refusal === undefined) this.#redialLater(at, failed.address);
   }
 
   #giveUpIn(withinMs: Millis): Timer {
@@ -222,6 +260,7 @@ class Race {
     this.#deadline?.cancel();
     this.#afterRefusal?.cancel();
     this.#stopListening?.();
+    for (const timer of this.#timers.values()) timer.cancel();
     for (const { attempt } of this.#underWay.values()) attempt.cancel();
   }
 }

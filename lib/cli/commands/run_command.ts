@@ -1,5 +1,6 @@
 import {
   ClusterError,
+  FIRST_DIAL_MS,
   formatAddress,
   isJsonObject,
   type Message,
@@ -69,7 +70,9 @@ export const runCommand: Command = {
         try {
           address ??= await context.findLocalNode?.();
           if (address === undefined) throw new ClusterError("NO_CLUSTER", "No local node answers");
-          await using client = await cluster.connect([address], REDIAL_MS);
+          await using client = await cluster.connect([address], FIRST_DIAL_MS, {
+            signal: end.signal,
+          });
           hasSaid = false;
           await beside(client, singleton, context);
         } catch (error) {

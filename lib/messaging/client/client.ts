@@ -174,6 +174,21 @@ export class Client implements AsyncDisposable {
     return { ...isJsonObject(answer) && answer, type: message.type };
   }
 
+  /** Whether this process was paused, so that the connection may have ended unnoticed. */
+  get wasPaused(): boolean {
+    return this.#silence.wasPaused;
+  }
+
+  /** Whether the member still answers. What it sent during a pause is no proof of that. */
+  async confirm(): Promise<boolean> {
+    const isThere = await this.#ask({ type: "members" }, DIAL_MS).then(
+      () => true,
+      (error: ClusterError) => !error.retryable,
+    );
+    if (isThere) this.#silence.confirm();
+    return isThere && this.#failure === undefined;
+  }
+
   /** Whether calls or streams are in flight. */
   get hasCalls(): boolean {
     return this.#connection.awaited > 0;

@@ -17,6 +17,7 @@ import {
   onAbort,
   type Ports,
   retry,
+  sleep,
   StallMeter,
   turnOf,
 } from "../../base/core/mod.ts";
@@ -38,6 +39,7 @@ import {
 } from "../../cluster/state/access/mod.ts";
 import { type Client, type ConnectBounds, isHungUp } from "./client.ts";
 import { PinnedCluster } from "./pinned_cluster.ts";
+import { RedialBackoff } from "./redial_backoff.ts";
 
 /** Milliseconds between retries. */
 const RETRY_MS = 100;
@@ -86,7 +88,7 @@ export class FailoverClient implements AsyncDisposable {
     this.#times = new AdaptiveTimeout(ports.clock);
     this.#window = new RequestWindow(ports.clock, () => this.#probe());
     this.#stall = new StallMeter(ports.clock);
-    this.#connection = new MemberConnection(ports.clock, this.#cluster, addresses, {
+    this.#connection = new MemberConnection(ports, this.#cluster, addresses, {
       connected: () => this.#stall.reset(),
       dropped: () => {
         this.#window.reset();
@@ -111,7 +113,11 @@ export class FailoverClient implements AsyncDisposable {
     const client = new FailoverClient(ports, addresses);
     const { clock, random } = ports;
     const giveUpAt = clock.now() + Math.min(JOIN_MS, bounds.withinMs ?? Infinity);
+    const backoff = new RedialBackoff(random);
+    let dialAt = -Infinity;
     const connect = async () => {
+      const pauseMs = Math.min(dialAt - clock.now(), (giveUpAt - clock.now()) / 2);
+      if (pauseMs > 0) await sleep(clock, pauseMs, bounds.signal);
       const leftMs = Math.max(1, Math.ceil(giveUpAt - clock.now()));
       const withinMs = bounds.withinMs && leftMs;
       const eachMs = withinMs === undefined ? DIAL_MS : leftMs;
@@ -123,9 +129,12 @@ export class FailoverClient implements AsyncDisposable {
       random,
       deadline: giveUpAt,
       signals: [bounds.signal],
-      shouldRetry: (error) =>
-        error instanceof ClusterError &&
-        (["NOT_A_MEMBER", "NO_QUORUM"].includes(error.code) || isHungUp(error)),
+      shouldRetry(error) {
+        if (!(error instanceof ClusterError)) return false;
+        if (!isHungUp(error)) return ["NOT_A_MEMBER", "NO_QUORUM"].includes(error.code);
+        dialAt = clock.now() + backoff.next();
+        return true;
+      },
     });
     return client;
   }
@@ -286,7 +295,7 @@ export class FailoverClient implements AsyncDisposable {
     const withFailover = (leftMs: Millis) =>
       this.#withFailover({ timeoutMs: leftMs, tryMs: leftMs, signal }, attempt, isOver);
     const client = this.#connection.client;
-    if (client === undefined || signal?.aborted === true) return withFailover(timeoutMs);
+    if (client?.wasPaused !== false || signal?.aborted === true) return withFailover(timeoutMs);
     // Nearly every call succeeds at once, and so skips the cost of the retry loop.
     const { clock } = this.#ports;
     const giveUpAt = turnOf(clock) + timeoutMs;
@@ -365,7 +374,7 @@ export class FailoverClient implements AsyncDisposable {
     const once = async () => {
       checkWanted(signal);
       client = undefined;
-      const connected = await this.#connection.connected();
+      const connected = await this.#connection.connected(giveUpAt, signal);
       sentAt = clock.now();
       wholeMs = patience.wholeMs?.() ?? tryMs;
       const leftMs = Math.ceil(Math.min(tryMs, giveUpAt - sentAt));

@@ -9,6 +9,14 @@ export const CLIENT_SILENCE_MS = 6_000;
 export const UPLOAD_BYTES_PER_PING = 250_000;
 /** Pings that an upload may add: at 1 Mbit/s, the largest frame has arrived by then. */
 export const UPLOAD_PINGS = 5;
+/** Milliseconds by which a check for silence is late only if this process was paused. */
+export const PAUSED_MS = 500;
+/** Milliseconds after the first failed dial: a node that restarts is soon back. */
+export const REDIAL_FIRST_PAUSE_MS = 50;
+/** The factor by which that pause grows: it stays near a quarter of the outage so far. */
+export const REDIAL_GROWTH = 1.25;
+/** Milliseconds to which it grows: well within the default timeout of a call. */
+export const REDIAL_LONGEST_PAUSE_MS = 2_000;
 /** Member addresses that a client keeps for failover: more are unlikely to fail at once. */
 export const KNOWN_MEMBERS = 16;
 /**

@@ -6,14 +6,19 @@ import {
   FIRST_DIAL_MS,
   formatAddress,
   type Millis,
+  onAbort,
   parseAddress,
+  type Ports,
+  type Random,
   REDIAL_MS,
   retry,
+  sleep,
 } from "../../base/core/mod.ts";
 import { readMembersView } from "../../base/wire/mod.ts";
 import type { Client, ConnectBounds } from "./client.ts";
 import { JOINING_MS, JOINING_RETRY_MS, KNOWN_MEMBERS } from "./limits.ts";
 import type { PinnedCluster } from "./pinned_cluster.ts";
+import { RedialBackoff } from "./redial_backoff.ts";
 
 /** Is told when the member changes, so that it can reset what it has measured. */
 interface ConnectionListener {
@@ -24,6 +29,7 @@ interface ConnectionListener {
 /** Keeps a connection to one member of a cluster, and knows which address to try next. */
 export class MemberConnection {
   readonly #clock: Clock;
+  readonly #random: Random;
   readonly #cluster: PinnedCluster;
   readonly #listener: ConnectionListener;
   /** In the order in which to try them. Learned addresses fill it up to `KNOWN_MEMBERS`. */
@@ -35,15 +41,21 @@ export class MemberConnection {
   readonly #onLost = new Set<() => void>();
   readonly #over = new AbortController();
   #isClosed = false;
+  /** For a member to accept the connection. It is short, since other members are known. */
   #redialMs: Millis = REDIAL_MS;
+  readonly #backoff: RedialBackoff;
+  /** Why the last dial failed, and when the next may begin; `undefined` after a success. */
+  #outage: { readonly error: unknown; readonly dialAt: Millis } | undefined;
 
   constructor(
-    clock: Clock,
+    { clock, random }: Pick<Ports, "clock" | "random">,
     cluster: PinnedCluster,
     addresses: readonly Address[],
     listener: ConnectionListener,
   ) {
     this.#clock = clock;
+    this.#random = random;
+    this.#backoff = new RedialBackoff(random);
     this.#cluster = cluster;
     this.#addresses = [...addresses];
     this.#listener = listener;
@@ -63,7 +75,7 @@ export class MemberConnection {
   async open(eachMs: Millis, bounds: ConnectBounds): Promise<void> {
     const since = this.#clock.now();
     const client = await this.#connect(eachMs, bounds);
-    // An overloaded member would miss every shorter timeout, and it may be the only one.
+    // A distant member would miss every shorter timeout, and it may be the only one.
     const neededMs = Math.ceil(2 * (this.#clock.now() - since));
     this.#redialMs = Math.min(FIRST_DIAL_MS, Math.max(REDIAL_MS, neededMs));
     await this.#learn(client);
@@ -71,7 +83,8 @@ export class MemberConnection {
 
   /** Opens a connection that the caller closes. Members take turns. */
   async openSeparate(signal: AbortSignal): Promise<Client> {
-    const client = await this.#cluster.connect(this.#addresses, DIAL_MS, { signal });
+    const bounds = patient(new RedialBackoff(this.#random), signal);
+    const client = await this.#cluster.connect(this.#addresses, DIAL_MS, bounds);
     await this.#learn(client);
     this.#postpone(parseAddress(client.node.address));
     return client;
@@ -96,27 +109,72 @@ export class MemberConnection {
     await Promise.all([...this.#left].map((client) => client.close()));
   }
 
-  /** The connection in use, or else a new one to the next member that answers. */
-  connected(): Promise<Client> {
-    if (this.#isClosed) throw new ClusterError("SHUTTING_DOWN", "The client is closed");
-    if (this.#client !== undefined) return Promise.resolve(this.#client);
-    this.#connecting ??= this.#connect()
-      .then((client) => {
-        void this.#learn(client);
-        return client;
-      })
+  /**
+   * The connection in use, or else a new one to the next member that answers. All requests share
+   * one attempt, which goes on if they give up.
+   */
+  connected(giveUpAt: Millis = Infinity, signal?: AbortSignal): Promise<Client> {
+    if (this.#isClosed) throw closedError();
+    if (this.#client?.wasPaused === false) return Promise.resolve(this.#client);
+    const connecting = this.#connecting ??= this.#reconnect()
       .finally(() => this.#connecting = undefined);
-    return this.#connecting;
+    return new Promise((resolve, reject) => {
+      const giveUp = (error: unknown) => {
+        stopWaiting();
+        reject(error);
+      };
+      const leftMs = Math.max(0, giveUpAt - this.#clock.now());
+      const timer = leftMs === Infinity
+        ? undefined
+        : this.#clock.setTimer(leftMs, () => giveUp(this.#outage?.error ?? this.#noAnswer(leftMs)));
+      const stopListening = onAbort(signal, () => {
+        giveUp(new ClusterError("CANCELLED", "The caller gave up", { cause: signal?.reason }));
+      });
+      const stopWaiting = () => {
+        timer?.cancel();
+        stopListening();
+      };
+      connecting.then((client) => {
+        stopWaiting();
+        resolve(client);
+      }, giveUp);
+    });
+  }
+
+  #noAnswer(withinMs: Millis): ClusterError {
+    const addresses = this.#addresses.map(formatAddress).join(", ");
+    const message = `No member answered at ${addresses} within ${Math.round(withinMs)} ms`;
+    return new ClusterError("TIMEOUT", message);
+  }
+
+  async #reconnect(): Promise<Client> {
+    const clock = this.#clock;
+    const { signal } = this.#over;
+    const former = this.#client;
+    if (former !== undefined) {
+      if (await former.confirm() && former === this.#client) return former;
+      this.drop(former);
+    }
+    const pauseMs = (this.#outage?.dialAt ?? 0) - clock.now();
+    if (this.#outage !== undefined && pauseMs > 0) await sleep(clock, pauseMs, signal);
+    try {
+      const client = await this.#connect(this.#redialMs, patient(this.#backoff, signal));
+      this.#outage = undefined;
+      this.#backoff.reset();
+      void this.#learn(client);
+      return client;
+    } catch (error) {
+      if (this.#isClosed) throw closedError();
+      this.#outage = { error, dialAt: clock.now() + this.#backoff.next() };
+      throw error;
+    }
   }
 
   /**
    * Connects to a member. If a node at a known address is joining or founding a cluster, it is
    * polled quickly: should that be a different cluster, this client's locks are already lost.
-   *
-   * @param eachMs for each address. The default is shorter than for the first connection, since
-   * other members are known.
    */
-  async #connect(eachMs: Millis = this.#redialMs, bounds: ConnectBounds = {}): Promise<Client> {
+  async #connect(eachMs: Millis, bounds: ConnectBounds): Promise<Client> {
     const clock = this.#clock;
     const connect = () => this.#cluster.connect(this.#addresses, eachMs, bounds);
     const client = await retry(clock, connect, {
@@ -177,4 +235,13 @@ export class MemberConnection {
     void client.closed.then(() => this.#left.delete(client));
     client.leave();
   }
+}
+
+/** A busy node queues handshakes, and giving one up wastes its work. Dials overlap meanwhile. */
+function patient(backoff: RedialBackoff, signal: AbortSignal): ConnectBounds {
+  return { patienceMs: FIRST_DIAL_MS, redialMs: () => backoff.next(), signal };
+}
+
+function closedError(): ClusterError {
+  return new ClusterError("SHUTTING_DOWN", "The client is closed");
 }

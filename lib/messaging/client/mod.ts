@@ -9,6 +9,7 @@
  * | a connection to one member          | `client.ts`                               |
  * | failover within one cluster         | `failover_client.ts`, `pinned_cluster.ts` |
  * | the member in use, and the next one | `member_connection.ts`                    |
+ * | pauses between dials                | `redial_backoff.ts`                       |
  * | the public client API               | `cluster_client.ts`                       |
  * | access to the replicated state      | `client_engine.ts`, `state_answers.ts`    |
  * | access to queues                    | `remote_queues.ts`                        |

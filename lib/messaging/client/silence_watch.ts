@@ -1,6 +1,6 @@
 import type { Clock, Millis, Timer } from "../../base/core/mod.ts";
 import type { Connection } from "../../base/transport/mod.ts";
-import { CLIENT_SILENCE_MS, UPLOAD_BYTES_PER_PING, UPLOAD_PINGS } from "./limits.ts";
+import { CLIENT_SILENCE_MS, PAUSED_MS, UPLOAD_BYTES_PER_PING, UPLOAD_PINGS } from "./limits.ts";
 
 /** Consecutive silent checks after which a member counts as unresponsive. */
 const QUESTIONS = 3;
@@ -27,6 +27,9 @@ export class SilenceWatch {
   #grace = 0;
   readonly #mostGrace: number;
   #timer: Timer;
+  /** After this time, the next check is late. */
+  #lateAt: Millis = Infinity;
+  #wasLate = false;
 
   /** `isSilent` is called once, when the member has sent nothing for `silenceMs`. */
   constructor(clock: Clock, connection: Connection, silenceMs: Millis, isSilent: () => void) {
@@ -40,11 +43,24 @@ export class SilenceWatch {
     this.#timer = this.#next();
   }
 
+  /** Whether this process was paused, so that the connection may have ended unnoticed. */
+  get wasPaused(): boolean {
+    return this.#wasLate || this.#clock.now() > this.#lateAt;
+  }
+
+  /** The member has answered a request that was sent after the pause. */
+  confirm(): void {
+    this.#wasLate = false;
+    if (this.wasPaused) this.#lateAt = this.#clock.now() + this.#lookMs + PAUSED_MS;
+  }
+
   stop(): void {
     this.#timer.cancel();
   }
 
   #next(): Timer {
+    this.#wasLate = this.wasPaused;
+    this.#lateAt = this.#clock.now() + this.#lookMs + PAUSED_MS;
     return this.#clock.setTimer(this.#lookMs, () => this.#look());
   }
 

@@ -13,6 +13,7 @@ enum {
     CHECK_MS = 250,  /* the longest poll of a standalone client, whose pings must go out */
     STALL_MS = 2000, /* a member that is silent this long after a request gets no further ones */
     PING_MS = 2000,  /* of silence, before each ping */
+    PAUSED_MS = 500, /* a ping is this late only if the process was paused */
     UNANSWERED_PINGS = 2,           /* end a link, so that work goes on elsewhere within 10 s */
     UPLOAD_BYTES_PER_PING = 250000, /* a ping may wait behind an upload at 1 Mbit/s */
     UPLOAD_PINGS = 5,               /* the most that an upload adds: enough for one message */
@@ -215,8 +216,14 @@ static void take_message(void *context, muster_link *link, cJSON *message, bool 
     cJSON_Delete(message);
 }
 
+/* It may have ended unnoticed. What arrived during the pause does not show otherwise. */
+static void retire_after_pause(muster_link *link, int64_t now) {
+    if (link->ping_at && now > link->ping_at + PAUSED_MS) link->is_retired = true;
+}
+
 /* Counts pings, not seconds: this process may be the one that was paused. */
 static void keep_alive(muster_link *link, int64_t now) {
+    retire_after_pause(link, now);
     if (link->was_heard) {
         link->was_heard = false;
         link->pings = 0;
@@ -301,7 +308,10 @@ static void pass_on_polling(muster_client *client) {
 }
 
 void muster_refresh(muster_client *client) {
-    if (client->worker || client->is_polling || muster_now() - client->polled_at <= 1) return;
+    if (client->worker) return;
+    int64_t now = muster_now();
+    if (client->current) retire_after_pause(client->current, now);
+    if (client->is_polling || now - client->polled_at <= 1) return;
     muster_poll(client, 0);
     pass_on_polling(client);
 }

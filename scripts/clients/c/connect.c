@@ -13,6 +13,9 @@
 
 enum {
     DIAL_MS = 2000, /* for each address */
+    PATIENCE_MS = 10000, /* for a node that has accepted the connection, or is still joining */
+    FIRST_PAUSE_MS = 50, /* between failed dials; it stays near a quarter of the outage so far */
+    LONGEST_PAUSE_MS = 2000,
     DISCOVERED = 8, /* enough to include every voter */
     IDLE_MS = 250,  /* how late an idle client sees a ping or a deadline */
 };
@@ -29,8 +32,9 @@ struct muster_connector {
     /* The given addresses, then discovered members, which come last since NAT may hide them. */
     candidate *candidates;
     size_t count;
-    char cluster[64]; /* of the discovered members: another cluster may have an address by now */
+    char cluster[64]; /* the first to answer: leases and revisions mean nothing in another */
     int64_t attempts;
+    int64_t pause_ms, dial_at; /* zero unless the last dial failed */
 };
 
 static const candidate *find(const candidate *all, size_t count, const muster_address *address) {
@@ -64,7 +68,6 @@ static void discover(muster_connector *self, const cJSON *page) {
     }
     if (count > 0) memcpy(self->candidates + given, found, count * sizeof *found);
     self->count = given + count;
-    snprintf(self->cluster, sizeof self->cluster, "%s", muster_string_at(page, "cluster"));
 }
 
 static void receive(muster_client *client, cJSON *message, bool is_lossy) {
@@ -141,8 +144,17 @@ static muster_error *exchange(muster_link *link, int64_t deadline) {
     return failure;
 }
 
-static muster_error *greet(const muster_connector *self, muster_link *link, const char *cluster,
-                           int64_t deadline) {
+static muster_error *pin(muster_connector *self, const char *cluster) {
+    if (!*cluster) { /* It may yet join another cluster, and take the link with it. */
+        return muster_retryable(muster_error_new("NOT_A_MEMBER", "it is still joining a cluster"));
+    }
+    if (!*self->cluster) snprintf(self->cluster, sizeof self->cluster, "%s", cluster);
+    if (strcmp(cluster, self->cluster) == 0) return NULL;
+    return muster_error_new("OTHER_CLUSTER", "The node belongs to cluster %s", cluster);
+}
+
+/* Only the thread that dials uses `self->cluster`. */
+static muster_error *greet(muster_connector *self, muster_link *link, int64_t deadline) {
     const char *secret = *self->settings.secret ? self->settings.secret : NULL;
     muster_error *error = NULL;
     if (secret) {
@@ -157,7 +169,7 @@ static muster_error *greet(const muster_connector *self, muster_link *link, cons
         cJSON_Parse("{\"type\":\"hello\",\"protocol\":1,\"role\":\"client\",\"batch\":true,"
                     "\"capabilities\":[\"streams\",\"forward\",\"transactions\"]}"));
     muster_put(hello, "version", cJSON_CreateNumber(CLUSTER_VERSION));
-    muster_put_string(hello, "cluster", *cluster ? cluster : NULL);
+    muster_put_string(hello, "cluster", *self->cluster ? self->cluster : NULL);
     muster_put_string(hello, "token", secret);
     muster_buffer text = {0};
     error = muster_encode(&text, hello, 1);
@@ -168,7 +180,10 @@ static muster_error *greet(const muster_connector *self, muster_link *link, cons
     while (!error && !link->greeting) error = exchange(link, deadline);
     if (error) return error;
     link->has_batches = cJSON_IsTrue(cJSON_GetObjectItem(link->greeting, "batch"));
-    if (muster_field_is(link->greeting, "type", "welcome")) return muster_check_version(link);
+    if (muster_field_is(link->greeting, "type", "welcome")) {
+        error = muster_check_version(link);
+        return error ? error : pin(self, muster_string_at(link->greeting, "cluster"));
+    }
     if (*muster_string_at(link->greeting, "code")) return muster_error_from(link->greeting);
     return unreachable("it is not a Muster node");
 }
@@ -208,14 +223,15 @@ static void describe(muster_buffer *out, const muster_address *address, const mu
     muster_append_text(out, text);
 }
 
-static muster_error *dial(muster_client *client, int64_t deadline) {
+static muster_error *dial_each(muster_client *client, int64_t deadline) {
     muster_connector *self = client->connector;
     muster_buffer failures = {0};
     char code[64] = ""; /* of the first refusal */
-    bool is_refused = true;
-    muster_error *mismatch = NULL;
+    bool is_refused = true, is_joining = false;
+    muster_error *final = NULL; /* Waiting for the other members would not help. */
     muster_link *link = NULL;
-    client->is_dialing = true;
+    /* A busy node queues handshakes, and giving one up wastes its work. */
+    int each_ms = self->pause_ms || self->count == 1 ? PATIENCE_MS : DIAL_MS;
     int64_t round = self->attempts;
     for (candidate *next; !link && (next = next_candidate(self, round));) {
         if (failures.end > 0 && muster_now() >= deadline) {
@@ -224,12 +240,11 @@ static muster_error *dial(muster_client *client, int64_t deadline) {
         }
         next->tried = ++self->attempts;
         muster_address address = next->address;
-        char cluster[sizeof self->cluster] = "";
-        if (next >= self->candidates + self->settings.address_count) strcpy(cluster, self->cluster);
         pthread_mutex_unlock(&client->mutex);
-        int64_t until = muster_min(deadline, muster_deadline(DIAL_MS));
-        muster_error *error = open_socket(&address, until, &link);
-        if (!error && (error = greet(self, link, cluster, until))) {
+        int64_t until = muster_min(deadline, muster_deadline(each_ms));
+        muster_error *error =
+            open_socket(&address, muster_min(until, muster_deadline(DIAL_MS)), &link);
+        if (!error && (error = greet(self, link, until))) {
             muster_link_free(link);
             link = NULL;
         }
@@ -238,8 +253,10 @@ static muster_error *dial(muster_client *client, int64_t deadline) {
         describe(&failures, &address, error);
         is_refused = is_refused && !error->retryable;
         if (!*code) snprintf(code, sizeof code, "%s", error->code);
-        if (!mismatch && strcmp(error->code, "PROTOCOL_MISMATCH") == 0) {
-            mismatch = error;
+        is_joining = is_joining || strcmp(error->code, "NOT_A_MEMBER") == 0;
+        if (!final && (strcmp(error->code, "PROTOCOL_MISMATCH") == 0 ||
+                       strcmp(error->code, "OTHER_CLUSTER") == 0)) {
+            final = error;
         } else {
             muster_error_free(error);
         }
@@ -247,15 +264,46 @@ static muster_error *dial(muster_client *client, int64_t deadline) {
     muster_error *error = NULL;
     if (link) {
         adopt(client, link);
-        muster_error_free(mismatch);
-    } else if (mismatch) { /* Waiting for the other members would not help. */
-        error = mismatch;
+        muster_error_free(final);
+    } else if (final) {
+        error = final;
     } else {
-        error = muster_error_new(is_refused ? code : "NO_CLUSTER", "Cannot connect to %s",
+        const char *outage = is_joining ? "NOT_A_MEMBER" : "NO_CLUSTER";
+        error = muster_error_new(is_refused ? code : outage, "Cannot connect to %s",
                                  muster_terminated(&failures));
         error->retryable = !is_refused;
     }
     free(failures.data);
+    return error;
+}
+
+/* With jitter, since all clients lose a node at once. */
+static void back_off(muster_connector *self) {
+    int64_t grown = muster_min(self->pause_ms + self->pause_ms / 4, LONGEST_PAUSE_MS);
+    self->pause_ms = grown ? grown : FIRST_PAUSE_MS;
+    struct timespec noise; /* The state of rand() is the program's. */
+    clock_gettime(CLOCK_MONOTONIC, &noise);
+    self->dial_at = muster_now() + self->pause_ms - noise.tv_nsec / 1000 % (self->pause_ms / 2);
+}
+
+static bool never(const void *unused) {
+    (void)unused;
+    return false;
+}
+
+static muster_error *dial(muster_client *client, int64_t deadline) {
+    muster_connector *self = client->connector;
+    int64_t give_up_at = muster_min(deadline, muster_deadline(PATIENCE_MS));
+    muster_error *error = NULL;
+    client->is_dialing = true;
+    do {
+        muster_error_free(error);
+        /* A call with little time still gets half of it for a dial. */
+        int64_t now = muster_now(), dial_at = muster_min(self->dial_at, now + (deadline - now) / 2);
+        if (dial_at > now) muster_await(client, never, NULL, dial_at);
+        if ((error = dial_each(client, deadline))) back_off(self);
+    } while (error && strcmp(error->code, "NOT_A_MEMBER") == 0 && self->dial_at < give_up_at);
+    if (!error) self->pause_ms = self->dial_at = 0;
     client->is_dialing = false;
     muster_notify(client);
     muster_interrupt_poll(client);

@@ -14,23 +14,26 @@ import (
 )
 
 const (
-	dialTimeout  = 2 * time.Second // for each address
+	dialTimeout  = 2 * time.Second  // for each address
+	patience     = 10 * time.Second // for a node that has accepted the connection, or is still joining a cluster
 	writeTimeout = 30 * time.Second
 
-	pingInterval       = 2 * time.Second // of silence, before each ping
-	unansweredPings    = 2               // end a connection, so that work goes on elsewhere within 10 s
-	uploadBytesPerPing = 250_000         // a ping may wait behind an upload on a link of 1 Mbit/s
-	uploadPings        = 5               // the most that an upload adds: enough for the largest message
+	pingInterval       = 2 * time.Second        // of silence, before each ping
+	pausedAfter        = 500 * time.Millisecond // a ping is this late only if the process was paused
+	unansweredPings    = 2                      // end a connection, so that work goes on elsewhere within 10 s
+	uploadBytesPerPing = 250_000                // a ping may wait behind an upload on a link of 1 Mbit/s
+	uploadPings        = 5                      // the most that an upload adds: enough for the largest message
 )
 
 // A connection carries frames to and from one member.
 type connection struct {
 	unansweredBytes int64 // sent since the last read; atomic, and first for its alignment
+	lateAt          int64 // for the reader to wake up, as time since openedAt, or 0; atomic
 	*peer
-	cluster string
-	socket  net.Conn // nil for the pipes of a worker
-	reader  *bufio.Reader
-	frames  chan outgoingFrame
+	openedAt time.Time
+	socket   net.Conn // nil for the pipes of a worker
+	reader   *bufio.Reader
+	frames   chan outgoingFrame
 }
 
 type outgoingFrame struct {
@@ -38,23 +41,21 @@ type outgoingFrame struct {
 	written chan error
 }
 
-func openConnection(
-	ctx context.Context, to candidate, access *credentials, handlers map[string]Handler, options []ServeOption,
+func (from *connector) open(
+	ctx context.Context, address string, handlers map[string]Handler, options []ServeOption,
 ) (*connection, error) {
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-	defer cancel()
-	c := &connection{frames: make(chan outgoingFrame)}
+	c := &connection{frames: make(chan outgoingFrame), openedAt: time.Now()}
 	hello := Fields{"type": "hello", "protocol": 1, "role": "client", "version": clusterVersion,
 		"capabilities": withMeta(transactionalCapabilities, options)}
-	if to.cluster != "" {
-		hello["cluster"] = to.cluster
+	if cluster := from.book.pinned(); cluster != "" {
+		hello["cluster"] = cluster
 	}
-	var err error
-	if access == nil {
-		c.socket, err = new(net.Dialer).DialContext(ctx, "tcp", to.address)
-	} else {
-		c.socket, err = access.dial(ctx, to.address)
-		hello["token"] = access.secret
+	plain, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", address)
+	if c.socket = plain; err == nil && from.credentials != nil {
+		hello["token"] = from.credentials.secret
+		if c.socket, err = from.credentials.secure(ctx, plain); err != nil {
+			plain.Close()
+		}
 	}
 	if err != nil {
 		return nil, err
@@ -62,7 +63,7 @@ func openConnection(
 	c.peer, c.reader = newPeer(handlers, c.writeFrame), bufio.NewReader(pingingReader{c})
 	go c.writeLoop()
 	greeted := make(chan error, 1)
-	go func() { greeted <- c.greet(hello) }()
+	go func() { greeted <- c.greet(hello, &from.book) }()
 	select {
 	case err = <-greeted:
 	case <-ctx.Done():
@@ -75,19 +76,34 @@ func openConnection(
 	return c, nil
 }
 
-func (c *connection) greet(hello Fields) error {
+func (c *connection) greet(hello Fields, book *addressBook) error {
 	c.notify(hello)
 	welcome, err := c.read()
 	if err != nil {
 		return err
 	}
-	c.cluster = welcome.Cluster
 	if err := welcome.failure(); err != nil {
 		return err
 	}
 	var node greeting
 	_ = json.Unmarshal(welcome.raw, &node)
-	return node.checkVersion()
+	if err := node.checkVersion(); err != nil {
+		return err
+	}
+	return book.pin(welcome.Cluster)
+}
+
+// isUsable retires a connection that may have ended unnoticed while this process was paused.
+func (c *connection) isUsable() bool {
+	if c.isLate(time.Since(c.openedAt)) {
+		c.retire()
+	}
+	return !isClosed(c.retired)
+}
+
+func (c *connection) isLate(age time.Duration) bool {
+	lateAt := time.Duration(atomic.LoadInt64(&c.lateAt))
+	return lateAt > 0 && age > lateAt
 }
 
 // retire sends later requests to another member, which a worker does not have.
@@ -147,7 +163,12 @@ type pingingReader struct{ *connection }
 // Read counts pings, not seconds: this process may be the one that was paused.
 func (r pingingReader) Read(buffer []byte) (int, error) {
 	for pings, most := int64(0), int64(unansweredPings); ; pings++ {
-		_ = r.socket.SetReadDeadline(time.Now().Add(pingInterval))
+		now := time.Now()
+		// It stays late: what arrived during a pause does not show that the node is still there.
+		if age := now.Sub(r.openedAt); !r.isLate(age) {
+			atomic.StoreInt64(&r.lateAt, int64(age+pingInterval+pausedAfter))
+		}
+		_ = r.socket.SetReadDeadline(now.Add(pingInterval))
 		count, err := r.socket.Read(buffer)
 		if count > 0 {
 			atomic.StoreInt64(&r.unansweredBytes, 0)

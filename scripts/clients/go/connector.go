@@ -34,17 +34,17 @@ type sharedDial struct {
 	err    error
 }
 
-// ask delivers a request at most once. check, if given, sees the connection first.
+// ask delivers a request at most once. onMember, if given, sees the connection first.
 func (c *connector) ask(
-	ctx context.Context, request Fields, check func(*connection) error,
+	ctx context.Context, request Fields, onMember func(*connection),
 ) (message, error) {
 	for {
 		member, err := c.shared(ctx)
-		if err == nil && check != nil {
-			err = check(member)
-		}
 		if err != nil {
 			return message{}, err
+		}
+		if onMember != nil {
+			onMember(member)
 		}
 		m, err := member.ask(ctx, request)
 		if err != nil && member.isSilentFor(stallTimeout) {
@@ -89,7 +89,7 @@ func (c *connector) currentOrDial() (*connection, *sharedDial, error) {
 		return &connection{peer: c.worker}, nil, nil
 	case c.invalid != nil:
 		return nil, nil, c.invalid
-	case c.current != nil && !isClosed(c.current.retired):
+	case c.current != nil && c.current.isUsable():
 		return c.current, nil, nil
 	case c.dialing == nil:
 		ctx, cancel := context.WithCancel(context.Background())
@@ -119,19 +119,42 @@ func (c *connector) dial(ctx context.Context, handlers map[string]Handler, optio
 	if c.invalid != nil {
 		return nil, c.invalid
 	}
+	for giveUpAt := time.Now().Add(patience); ; {
+		pause, hasFailed := c.book.nextDial()
+		if pause > 0 {
+			sleep(ctx, pause)
+		}
+		member, err := c.dialEach(ctx, hasFailed, handlers, options)
+		c.book.dialed(err)
+		if Code(err) != "NOT_A_MEMBER" || time.Now().After(giveUpAt) {
+			return member, err
+		}
+	}
+}
+
+func (c *connector) dialEach(
+	ctx context.Context, isPatient bool, handlers map[string]Handler, options []ServeOption,
+) (*connection, error) {
 	var failures []string
 	var refusals []*Error
-	candidates := c.book.candidates(c.addresses)
-	for _, candidate := range candidates {
+	isJoining := false
+	candidates, timeout := c.book.candidates(c.addresses), dialTimeout
+	if isPatient || len(candidates) == 1 { // A busy node queues handshakes, and giving one up wastes its work.
+		timeout = patience
+	}
+	for _, address := range candidates {
 		if ctx.Err() != nil {
 			break
 		}
-		c.book.markTried(candidate.address)
-		member, err := openConnection(ctx, candidate, c.credentials, handlers, options)
+		c.book.markTried(address)
+		attempt, cancel := context.WithTimeout(ctx, timeout)
+		member, err := c.open(attempt, address, handlers, options)
+		cancel()
 		if err == nil {
 			return member, nil
 		}
-		failures = append(failures, fmt.Sprintf("%s (%v)", candidate.address, err))
+		failures = append(failures, fmt.Sprintf("%s (%v)", address, err))
+		isJoining = isJoining || Code(err) == "NOT_A_MEMBER"
 		if refusal := findError(err); refusal.Code != "" && !refusal.Retryable {
 			refusals = append(refusals, refusal)
 		}
@@ -140,15 +163,22 @@ func (c *connector) dial(ctx context.Context, handlers map[string]Handler, optio
 		return nil, contextError(ctx)
 	}
 	for _, refusal := range refusals {
-		if refusal.Code == "PROTOCOL_MISMATCH" { // Waiting for the other members would not help.
+		if isFinalRefusal(refusal) {
 			return nil, &Error{Code: refusal.Code, Message: refusal.Message, Started: new(bool)}
 		}
 	}
 	failure := unreachable(ctx, strings.Join(failures, ", "))
 	if failure.Retryable && len(refusals) == len(candidates) {
 		failure.Code, failure.Retryable = refusals[0].Code, false
+	} else if failure.Retryable && isJoining {
+		failure.Code = "NOT_A_MEMBER"
 	}
 	return nil, failure
+}
+
+// isFinalRefusal reports whether waiting for the other members would not help.
+func isFinalRefusal(err error) bool {
+	return Code(err) == "PROTOCOL_MISMATCH" || Code(err) == "OTHER_CLUSTER"
 }
 
 func unreachable(ctx context.Context, addresses string) *Error {

@@ -309,6 +309,11 @@ func (c *consumer) checkLease() time.Duration {
 	return left
 }
 
+// checked makes a context that ends with the lease check the clock when it is read.
+func (c *consumer) checked(ctx context.Context) context.Context {
+	return checkedContext{ctx, func() { c.checkLease() }}
+}
+
 func (c *consumer) abort(reason error) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()

@@ -46,11 +46,12 @@ func newCredentials(token string, authority []byte) (*credentials, error) {
 	return c, nil
 }
 
-func (c *credentials) dial(ctx context.Context, address string) (net.Conn, error) {
+func (c *credentials) secure(ctx context.Context, plain net.Conn) (net.Conn, error) {
 	// Certificates name members, not hosts, so verify replaces the standard check.
 	config := &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true,
 		VerifyConnection: c.verify}
-	socket, err := (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", address)
+	socket := tls.Client(plain, config)
+	err := socket.HandshakeContext(ctx)
 	// A plain node answers with this alert, for which crypto/tls exports no type.
 	if err != nil && strings.HasSuffix(err.Error(), "tls: handshake failure") {
 		return nil, &Error{Code: "NOT_SECURED", Message: "it is not secured: omit the token", cause: err}

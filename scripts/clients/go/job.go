@@ -48,7 +48,7 @@ type delivery struct {
 
 // hold prepares a delivered job for a run, which must stop when running ends.
 func (j *Job) hold(c *consumer, running context.Context) {
-	j.Queue, j.consumer, j.state = c.queue, c, newJobRun(running)
+	j.Queue, j.consumer, j.state = c.queue, c, newJobRun(c.checked(running))
 	j.steps = newJobSteps(j)
 }
 
@@ -108,7 +108,7 @@ func (j *Job) run(handler JobHandler, workflow *stepPage) error {
 	var result any
 	err := j.state.supervise(func() (err error) {
 		j.steps.load(workflow)
-		if result, err = handler(ctx, j); err != nil {
+		if result, err = handler(j.consumer.checked(ctx), j); err != nil {
 			_, _ = err.Error(), Code(err) // A nil pointer in an error panics here, where that is recovered.
 		}
 		if diverged := j.steps.divergence(); diverged != nil {

@@ -57,7 +57,23 @@ func (c *Client) Lease(ctx context.Context, ttl time.Duration) (*Lease, error) {
 }
 
 // Context returns a context that ends when the lease is lost or revoked.
-func (l *Lease) Context() context.Context { return l.alive }
+func (l *Lease) Context() context.Context { return checkedContext{l.alive, func() { _ = l.Err() }} }
+
+// A checkedContext calls check before it answers, since the goroutine that ends it may be late.
+type checkedContext struct {
+	context.Context
+	check func()
+}
+
+func (c checkedContext) Done() <-chan struct{} {
+	c.check()
+	return c.Context.Done()
+}
+
+func (c checkedContext) Err() error {
+	c.check()
+	return c.Context.Err()
+}
 
 // Err returns LEASE_NOT_FOUND once the lease is lost, even if the background goroutine is late.
 // It returns nil while the lease is held, and after Revoke.

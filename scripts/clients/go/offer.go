@@ -16,7 +16,7 @@ func (c *Client) Serve(
 	for hasOffered := false; ctx.Err() == nil; {
 		member, err := c.offer(ctx, handlers, concurrency, options)
 		if err != nil {
-			isFinal := !hasOffered || Code(err) == "PROTOCOL_MISMATCH"
+			isFinal := !hasOffered || isFinalRefusal(err)
 			if isFinal && ctx.Err() == nil {
 				return err
 			}

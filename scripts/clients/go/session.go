@@ -36,9 +36,8 @@ type session struct {
 type stateRequest struct {
 	service     string
 	body        Fields
-	wait        time.Duration           // how long the member may hold it
-	check       func(*connection) error // optional: may reject the member
-	traceparent string                  // optional
+	wait        time.Duration // how long the member may hold it
+	traceparent string        // optional
 }
 
 // An outcome is the answer to a read or a command.
@@ -91,12 +90,7 @@ func (s *session) attempt(ctx context.Context, r stateRequest) (json.RawMessage,
 	if r.traceparent != "" {
 		call["traceparent"] = r.traceparent
 	}
-	m, err := s.ask(ctx, call, func(member *connection) error {
-		if used, sentAt = member, time.Now(); r.check != nil {
-			return r.check(member)
-		}
-		return nil
-	})
+	m, err := s.ask(ctx, call, func(member *connection) { used, sentAt = member, time.Now() })
 	failure, now := findError(err), time.Now()
 	if used == nil || isClosed(used.retired) || (err != nil && !failure.Retryable) {
 		return m.Body, err

@@ -27,7 +27,7 @@ func mockMember(t *testing.T, greet <-chan struct{}) (*session, *int32) {
 			m, _ := decode(payload)
 			answer := Fields{"type": "reply", "id": m.ID, "body": Fields{}}
 			if m.Type == "hello" {
-				answer = Fields{"type": "welcome", "version": clusterVersion}
+				answer = Fields{"type": "welcome", "version": clusterVersion, "cluster": "mock"}
 			} else if m.Type != "call" || m.Service == "slow" {
 				continue
 			}

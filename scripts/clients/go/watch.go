@@ -22,7 +22,6 @@ type Change struct {
 type Watcher struct {
 	session *session
 	query   Fields
-	cluster string
 	changes []Change
 }
 
@@ -65,7 +64,7 @@ func (w *Watcher) Next(ctx context.Context) (Change, error) {
 func (w *Watcher) poll(ctx context.Context, wait time.Duration) error {
 	ctx, cancel := until(ctx, w.session.closing)
 	defer cancel()
-	request := stateRequest{service: "muster.kv", wait: wait, check: w.checkCluster,
+	request := stateRequest{service: "muster.kv", wait: wait,
 		body: w.query.with(Fields{"op": "watch", "waitMs": wait.Milliseconds()})}
 	answer, err := As[struct {
 		Events             []Change
@@ -76,15 +75,4 @@ func (w *Watcher) poll(ctx context.Context, wait time.Duration) error {
 		w.query["fromRevision"], w.query["skip"] = answer.NextRevision, answer.Skip
 	}
 	return err
-}
-
-func (w *Watcher) checkCluster(member *connection) error {
-	if member.cluster == "" {
-		return &Error{Code: "NOT_A_MEMBER", Message: "The node is still joining a cluster", Retryable: true}
-	}
-	if w.cluster != "" && w.cluster != member.cluster {
-		return &Error{Code: "OTHER_CLUSTER", Message: "The watch began in another cluster: start a new one"}
-	}
-	w.cluster = member.cluster
-	return nil
 }

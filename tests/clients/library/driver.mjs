@@ -64,6 +64,11 @@ const operations = {
     return { token: lock.token, lease: lock.lease.id };
   },
   lost: (name) => held.get(name).lost.then(() => null),
+  freeze(name) {
+    const { signal } = held.get(name);
+    process.kill(process.pid, "SIGSTOP");
+    return Promise.resolve().then(() => signal.throwIfAborted()).then(() => false, () => true);
+  },
   unlock: (name) => held.get(name).release(),
   unsendable: (kind) => kv.put("unsendable", kind === "nan" ? NaN : 2n ** 64n),
   close: () => cluster.close(),

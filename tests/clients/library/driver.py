@@ -5,7 +5,7 @@ import sys
 import threading
 from itertools import islice
 
-from queue_driver import queue_operations
+from queue_driver import is_set_after_freeze, queue_operations
 
 import muster
 
@@ -58,6 +58,7 @@ OPERATIONS = {
     "revoke": lambda lease: leases[lease].revoke(),
     "lock": lock,
     "lost": lambda name: locks[name].lost.wait(),
+    "freeze": lambda name: is_set_after_freeze(locks[name].lost),
     "unlock": lambda name: locks[name].release(),
     "unsendable": lambda kind: kv.put("unsendable", {"nan": float("nan"), "huge": 2**53 + 1}[kind]),
     "close": client.close,

@@ -1,5 +1,6 @@
 // deno-lint-ignore-file explicit-module-boundary-types -- JavaScript has no type annotations.
 import { once } from "node:events";
+import process from "node:process";
 import { flowHandler, workflowOperations } from "../../support/clients/workflow_driver.mjs";
 
 /** The Node.js operations of `queue_cases.ts`. */
@@ -14,6 +15,11 @@ export function queueOperations(cluster) {
     if (body === "steps") {
       const first = await job.step("first", () => attempt);
       return attempt === 1 ? job.fail() : [first, await job.step("second", () => attempt)];
+    }
+    if (body === "freeze") {
+      const { signal } = job;
+      process.kill(process.pid, "SIGSTOP");
+      return cluster.call(queue, signal.aborted);
     }
     if (body === "odd") {
       const { proxy, revoke } = Proxy.revocable({}, {});

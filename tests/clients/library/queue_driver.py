@@ -1,6 +1,8 @@
 """The Python operations of queue_cases.ts."""
 
+import ctypes
 import os
+import signal
 import sys
 
 from workflow_driver import async_flow_handler, flow_handler, workflow_operations
@@ -26,6 +28,12 @@ def repeat_steps(job):
     return {"values": values, "checkpoint": job.checkpoint} if is_resumed else job.release()
 
 
+def is_set_after_freeze(event):
+    # PyDLL keeps the interpreter lock, so no thread of the library runs first.
+    ctypes.PyDLL(None)["raise"](signal.SIGSTOP)
+    return event.is_set()
+
+
 def queue_operations(client):
     stop = {}
 
@@ -39,6 +47,8 @@ def queue_operations(client):
             return (
                 job.fail() if job.attempt == 1 else [first, job.step("second", lambda: job.attempt)]
             )
+        if job.body == "freeze":
+            return client.call(job.queue, is_set_after_freeze(job.cancelled))
         if job.body == "odd":
             raise OddError
         if job.body == "quit":

@@ -176,7 +176,7 @@ Deno.test("a client fails over to live members, and keeps a bounded list of addr
   members.street.dialled.length = 0;
   members.street.links.get(0)?.end({ kind: "reset", message: "it died" });
   await members.pass(100);
-  const asking = client.request({ type: "status" }, { timeoutMs: 90 });
+  const asking = client.request({ type: "status" }, { timeoutMs: 200 });
   assertEquals((await members.comesTo(outcomeOf(asking)))[0], "NO_CLUSTER");
   const dialled = members.street.dialled.map(([house]) => house);
   // The one that has just failed is the last.
@@ -194,7 +194,7 @@ Deno.test("a client that is closed while it connects keeps neither a link nor a 
   await members.pass(100);
   await members.comesTo(client[Symbol.asyncDispose]());
   assertEquals(typeof (await members.comesTo(asking))[0], "string");
-  assertEquals(members.street.links.get(1)?.isClosed, true);
+  assertEquals(members.street.links.has(1), false);
   assertEquals([client.member, members.street.clock.due], [undefined, []]);
 });
 
@@ -340,6 +340,7 @@ Deno.test("a request that expires while the client reconnects is not sent", asyn
   await members.pass(10);
   const asking = client.askMaster("muster.queue", JOB, { timeoutMs: 100 });
   const [error] = await members.comesTo(asking.catch((error) => error));
+  await members.pass(200);
   assertEquals([error.code, error.details?.outcome, members.asked], ["TIMEOUT", undefined, []]);
   assert(client.member !== undefined);
   await client[Symbol.asyncDispose]();

@@ -45,6 +45,11 @@ export class ClientProgram implements AsyncDisposable {
     this.#child.kill("SIGINT");
   }
 
+  /** Freezes or resumes the process. */
+  signal(signal: "SIGSTOP" | "SIGCONT"): void {
+    this.#child.kill(signal);
+  }
+
   /** Calls a service until `cancel`. */
   callCancelled(service: string): Promise<Json> {
     return this.do("call", [service, null], { timeoutMs: 20_000 }, "cancelled");

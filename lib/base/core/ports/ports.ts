@@ -150,8 +150,10 @@ export interface Listener {
   close(): void;
 }
 
-/** The outcome of a dial. Exactly one method is called. */
+/** The outcome of a dial. Exactly one of `connected` and `failed` is called. */
 export interface DialHandler {
+  /** The peer has accepted the connection, which is still to be secured. */
+  accepted?(): void;
   /** The dial succeeded. */
   connected(link: Link): void;
   /** The dial failed. */

@@ -1,4 +1,5 @@
 import {
+  checkedOnRead,
   ClusterError,
   isInteger,
   LEASE_MAX_MS,
@@ -28,7 +29,7 @@ export interface Lease extends AsyncDisposable {
   readonly ttlMs: Millis;
   /** Resolves to the reason when the lease is lost. Never resolves after `revoke`. */
   readonly lost: Promise<ClusterError>;
-  /** Aborted when the lease is lost, with the error as its reason. */
+  /** Aborted when the lease is lost, with the error as its reason. Reading it checks the clock. */
   readonly signal: AbortSignal;
   /** Whether the lease is valid right now. Reads the clock, so late timers do not affect it. */
   readonly isHeld: boolean;
@@ -90,6 +91,9 @@ export class HeldLease implements Lease {
     this.#onOver = onOver;
     this.#marginMs = marginMs;
     this.#expiresAt = reliableUntil(askedAt, granted.ttlMs, marginMs);
+    checkedOnRead(this.#controller.signal, () => {
+      if (!this.#isOver && !this.isHeld) this.#expire();
+    });
     this.#watchDeadline();
     this.#keepAliveAt(askedAt + granted.ttlMs / 3);
     this.#stopListening = engine.onLost?.(() => this.#keepAliveAt(engine.clock.now()));
@@ -183,17 +187,15 @@ export class HeldLease implements Lease {
   #watchDeadline(): void {
     const { clock } = this.#engine;
     this.#deadline?.cancel();
-    this.#deadline = clock.setTimer(Math.max(0, this.#expiresAt - clock.now()), () => {
-      const cause = this.#lastFailure;
-      const why = cause === undefined ? "no answer" : messageOf(cause);
-      this.lose(
-        new ClusterError(
-          "LEASE_NOT_FOUND",
-          `Lease ${this.id} could not be kept alive for its ${this.ttlMs} ms: ${why}`,
-          { cause },
-        ),
-      );
-    });
+    const leftMs = Math.max(0, this.#expiresAt - clock.now());
+    this.#deadline = clock.setTimer(leftMs, () => this.#expire());
+  }
+
+  #expire(): void {
+    const cause = this.#lastFailure;
+    const why = cause === undefined ? "no answer" : messageOf(cause);
+    const message = `Lease ${this.id} could not be kept alive for its ${this.ttlMs} ms: ${why}`;
+    this.lose(new ClusterError("LEASE_NOT_FOUND", message, { cause }));
   }
 
   #keepAliveAt(at: Millis): void {

@@ -53,7 +53,7 @@ export interface Lock extends AsyncDisposable {
   readonly lease: Lease;
   /** Resolves to the reason when the lock is lost. Never resolves after `release`. */
   readonly lost: Promise<ClusterError>;
-  /** Aborted when the lock is lost, with the error as its reason. */
+  /** Aborted when the lock is lost, with the error as its reason. Reading it checks the clock. */
   readonly signal: AbortSignal;
   /** Whether the lock is valid right now. Reads the clock, so late timers do not affect it. */
   readonly isHeld: boolean;

@@ -1,4 +1,5 @@
 import {
+  checkedOnRead,
   checkNoOptions,
   checkOptions,
   ClusterError,
@@ -77,7 +78,10 @@ export class HeldJob implements Job {
   }
 
   get signal(): AbortSignal {
-    this.#controller ??= new AbortController();
+    if (this.#controller === undefined) {
+      this.#controller = new AbortController();
+      checkedOnRead(this.#controller.signal, () => this.#abortedBy ?? this.#holder.checkLease());
+    }
     if (this.#abortedBy !== undefined) this.#controller.abort(this.#abortedBy);
     return this.#controller.signal;
   }

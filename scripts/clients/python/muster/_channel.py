@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import os
 import selectors
 import socket
@@ -13,6 +14,7 @@ from contextlib import suppress
 from typing import Any, Callable, Protocol
 
 from ._codec import MESSAGE_BYTES
+from ._deadline import steady_time
 
 WRITE_STALL_S = 10  # As long as a node waits for a peer that does not read.
 READ_BYTES = 65_536
@@ -20,6 +22,7 @@ PING_S = 2  # Of silence, before each ping.
 PINGS = 2  # Unanswered ones that end a connection, so that work goes on elsewhere within 10 s.
 UPLOAD_BYTES_PER_PING = 250_000  # A ping may wait behind an upload on a link of 1 Mbit/s.
 UPLOAD_PINGS = 5  # The most that an upload adds: enough for the largest message.
+PAUSED_S = 0.5  # A ping is this late only if the process was paused.
 PONG = b'{"type":"pong"}'
 
 # select() fails on descriptors above 1023. Windows has neither that limit nor poll().
@@ -32,6 +35,9 @@ class Channel(Protocol):
     def read(self) -> bytes: ...
 
     def write(self, data: bytes) -> None: ...
+
+    def was_paused(self) -> bool:
+        """Whether this process was paused, so that the channel may have ended unnoticed."""
 
     def shutdown(self) -> None:
         """Makes reads and writes fail. Any thread may call it."""
@@ -57,6 +63,9 @@ class StdioChannel:
         self._output.write(data + b"\n")
         self._output.flush()
 
+    def was_paused(self) -> bool:
+        return False
+
     def shutdown(self) -> None:
         """Does nothing: the node ends the stream."""
 
@@ -69,6 +78,7 @@ class SocketChannel:
         self._read_timeout = read_timeout
         self._ping: Callable[[], object] | None = None
         self._unanswered_bytes = 0
+        self._late_at = math.inf  # For the reader to wake up.
         self._socket = connection
         self._buffer = bytearray()
         self._mutex = threading.Lock()  # OpenSSL allows one thread per connection at a time.
@@ -94,6 +104,9 @@ class SocketChannel:
             sent = self._when_ready(self._socket.send, rest, selectors.EVENT_WRITE, WRITE_STALL_S)
             rest = rest[sent:]
 
+    def was_paused(self) -> bool:
+        return steady_time() > self._late_at
+
     def shutdown(self) -> None:
         with self._mutex, suppress(OSError):
             self._socket.shutdown(socket.SHUT_RDWR)
@@ -117,6 +130,9 @@ class SocketChannel:
         # Pings are counted, not seconds: this process may be the one that was paused.
         pings, most = 0, PINGS
         while True:
+            # It stays late: what arrived during a pause does not show that the node is still there.
+            if self._ping and (now := steady_time()) <= self._late_at:
+                self._late_at = now + PING_S + PAUSED_S
             try:
                 chunk = self._when_ready(
                     self._socket.recv, READ_BYTES, selectors.EVENT_READ, self._read_timeout

@@ -9,7 +9,7 @@ from typing import Any, Callable, Iterator
 
 from ._codec import Message
 from ._config import resolve_config, timeout_from_environment
-from ._connector import Connector
+from ._connector import FINAL_REFUSALS, Connector
 from ._deadline import Cancellation, Deadline, task_cancellation
 from ._errors import ClusterError
 from ._events import Subscription
@@ -225,7 +225,7 @@ class Client:
                 try:
                     peer = session.connector.dial(deadline, offer)
                 except ClusterError as error:
-                    is_final = peer is None or error.code == "PROTOCOL_MISMATCH"
+                    is_final = peer is None or error.code in FINAL_REFUSALS
                     if is_final and not deadline.cancelled:
                         raise
                     deadline.sleep(REOFFER_S)

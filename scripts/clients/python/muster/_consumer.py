@@ -169,6 +169,7 @@ class Consumer:
             self.check_lease()  # After a pause, these jobs may belong to another consumer.
             for delivery in [] if self._reason else reply["jobs"]:
                 job = Job(self._worker.queue, delivery, reply["runTimeoutMs"] / 1_000, self)
+                job.cancelled.is_due = self._has_expired
                 spawn(partial(self._run, job))
                 self.jobs[job.token] = job
             self._changed.notify()
@@ -185,11 +186,14 @@ class Consumer:
                 self._changed.notify()
             self._worker.slot_freed.set()
 
+    def _has_expired(self) -> bool:
+        return steady_time() >= self._held_until
+
     def check_lease(self) -> None:
         if not self._reason and self._worker.session.closed.is_set():
             # Calls fail from then on, before this consumer is closed.
             self.abort(ClusterError("SHUTTING_DOWN", "The worker is closed"))
-        if not self._reason and steady_time() >= self._held_until:
+        if not self._reason and self._has_expired():
             self.abort(ClusterError("LEASE_NOT_FOUND", "No heartbeat was confirmed in time"))
 
     def _supervise(self) -> None:
@@ -213,6 +217,7 @@ class Consumer:
                 sent_at = steady_time()
                 reply = self.send({"op": "heartbeat", "consumer": self._id})
                 with self._changed:
+                    self.check_lease()  # A handler may have seen it expire.
                     self._held_until = sent_at + self._lease_s
                     for token in self.jobs.keys() & reply["cancelled"]:
                         self.jobs[token]._abort()

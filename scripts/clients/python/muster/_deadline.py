@@ -9,7 +9,7 @@ import time
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from functools import partial
-from typing import Any, Iterator
+from typing import Any, Callable, Iterator
 
 from ._errors import ClusterError
 
@@ -34,6 +34,20 @@ class Cancellation(threading.Event):
     def wait_beside(self, other: Cancellation) -> None:
         """Waits until either event is set."""
         Deadline(None, self, other).sleep(math.inf)
+
+
+class Expiry(Cancellation):
+    """Sets itself when it is read too late: the thread that sets it may have been paused."""
+
+    is_due: Callable[[], bool] | None = None
+
+    def is_set(self) -> bool:
+        if self.is_due and not super().is_set() and self.is_due():
+            self.set()
+        return super().is_set()
+
+    def wait(self, timeout: float | None = None) -> bool:
+        return self.is_set() or super().wait(timeout)
 
 
 # Set in a thread that works for an asyncio task, so that cancelling the task reaches any operation.

@@ -9,7 +9,7 @@ from datetime import datetime
 from typing import Any, Callable, Iterable, Iterator, NamedTuple
 
 from ._codec import Message, json_copy, milliseconds, without_none
-from ._deadline import Cancellation, steady_time
+from ._deadline import Expiry, steady_time
 from ._errors import ClusterError, error_from, error_text
 from ._job_run import JobRun, Suspended
 from ._job_writer import JobHolder, JobWriter
@@ -68,7 +68,8 @@ class Job:
         self.traceparent: str | None = delivery.get("traceparent")
         self.checkpoint: Any = delivery.get("checkpoint")
         self.deadline = steady_time() + timeout
-        self.cancelled = Cancellation()  # Set when the handler must stop.
+        self.cancelled = Expiry()  # Set when the handler must stop.
+        self._is_aborted = False
         self._on_abort: Callable[[], object] = lambda: None
         self._holder = holder
         self._writer = JobWriter(self.token, holder, self.cancelled)
@@ -171,8 +172,8 @@ class Job:
         self._settle(action="release", delayMs=milliseconds(delay))
 
     def _abort(self, is_timeout: bool = False) -> None:
-        if not self.cancelled.is_set():
-            self._is_timed_out = is_timeout
+        if not self._is_aborted:
+            self._is_aborted, self._is_timed_out = True, is_timeout
             self.cancelled.set()
             self._on_abort()
             self._state.notify()

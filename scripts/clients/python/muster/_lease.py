@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from ._deadline import Cancellation, Deadline, steady_time
+from ._deadline import Cancellation, Deadline, Expiry, steady_time
 from ._errors import ClusterError
 from ._session import CLEANUP_S, Session
 from ._threads import spawn
@@ -22,13 +22,14 @@ class Lease:
         if not 0.5 <= ttl <= 86_400:
             raise ValueError(f"Invalid ttl {ttl}: it must be 0.5 to 86400 seconds")
         self.ttl = ttl
-        self.lost = Cancellation()  # Set on loss, not on `revoke`.
+        self.lost = Expiry()  # Set on loss, not on `revoke`.
         self.ended = Cancellation()  # Set on either.
         self._session = session
         self._failure = "it was not renewed in time"
         self._renewed_at = steady_time()
         grant = {"type": "lease-grant", "ttlMs": round(ttl * 1_000)}
         self.id: int = session.apply(grant, deadline.narrow(self._remaining))["result"]["lease"]
+        self.lost.is_due = lambda: self._remaining <= 0 and not self.ended.is_set()
         session.on_close.add(self._on_client_close)
         spawn(self._keep_alive)
 

@@ -184,7 +184,6 @@ class Peer:
 
     def __init__(self, channel: Channel) -> None:
         self.channel = channel
-        self.cluster: str | None = None
         self.retired = Cancellation()  # Set once new requests must go elsewhere.
         self.ended = threading.Event()  # Set once it is closed and its branches are given up.
         self.participant: Participant | None = None

@@ -73,7 +73,6 @@ class Session:
         body: Message,
         deadline: Deadline,
         service: str = "muster.kv",
-        on_peer: Callable[[Peer], None] | None = None,
         traceparent: str | None = None,
     ) -> Message:
         """Sends a request that is safe to repeat until a member answers it."""
@@ -87,7 +86,7 @@ class Session:
         backoff, in_doubt = MIN_BACKOFF_S, False
         while True:
             try:
-                answer = self._attempt(call, deadline, attempt_s, on_peer)
+                answer = self._attempt(call, deadline, attempt_s)
                 break
             except ClusterError as error:
                 in_doubt = in_doubt or error.in_doubt
@@ -107,20 +106,12 @@ class Session:
             )
         raise refusal
 
-    def _attempt(
-        self,
-        call: Message,
-        deadline: Deadline,
-        whole_s: float,
-        on_peer: Callable[[Peer], None] | None,
-    ) -> Message:
+    def _attempt(self, call: Message, deadline: Deadline, whole_s: float) -> Message:
         deadline = deadline.narrow(whole_s)
         used: list[tuple[Peer, float]] = []
 
         def note_peer(peer: Peer) -> None:
             used.append((peer, steady_time()))
-            if on_peer:
-                on_peer(peer)
 
         try:
             answer: Message = self.connector.ask(call, deadline, note_peer)

@@ -8,7 +8,7 @@ from functools import partial
 from typing import Any, Callable, Coroutine, Iterator, NamedTuple, NoReturn, Protocol
 
 from ._codec import Message, json_copy, milliseconds
-from ._deadline import Cancellation, steady_time
+from ._deadline import Expiry, steady_time
 from ._errors import ClusterError, error_text
 from ._job_run import DRAIN_S, JobRun, Suspended
 from ._job_writer import JobHolder, JobWriter
@@ -51,7 +51,7 @@ class SteppedJob(Protocol):
     message: Message
     traceparent: str | None
     checkpoint: Any
-    cancelled: Cancellation
+    cancelled: Expiry
 
     def save(self, checkpoint: Any) -> None: ...
 

@@ -8,7 +8,6 @@ from typing import Any, Literal, NamedTuple
 from ._codec import Message
 from ._deadline import Cancellation, Deadline
 from ._errors import ClusterError
-from ._peer import Peer
 from ._session import Session
 
 POLL_MS = 5_000  # Bounds how long a hung member can delay a watch.
@@ -31,7 +30,6 @@ class Watch:
         self._query: Message = {"op": "watch", **query}
         self._changes: deque[Change] = deque()
         self._closed = Cancellation()
-        self._cluster: str | None = None
         self._poll(0, deadline)  # Fixes the starting revision before the caller goes on.
 
     def __enter__(self) -> Watch:
@@ -65,18 +63,9 @@ class Watch:
 
     def _poll(self, wait_ms: int, deadline: Deadline) -> None:
         query = {**self._query, "waitMs": wait_ms}
-        answer = self._session.request(query, deadline, on_peer=self._check_cluster)
+        answer = self._session.request(query, deadline)
         self._query.update(fromRevision=answer["nextRevision"], skip=answer.get("skip", 0))
         for event in answer["events"]:
             self._changes.append(
                 Change(event["type"], event["key"], event.get("value"), event["revision"])
-            )
-
-    def _check_cluster(self, peer: Peer) -> None:
-        if peer.cluster is None:
-            raise ClusterError("NOT_A_MEMBER", "The node is still joining a cluster", True)
-        self._cluster = self._cluster or peer.cluster
-        if peer.cluster != self._cluster:
-            raise ClusterError(
-                "OTHER_CLUSTER", "The watch began in another cluster: start a new one"
             )

@@ -8,6 +8,7 @@ import (
 	"math"
 	"os"
 	"sync"
+	"syscall"
 	"time"
 
 	"muster"
@@ -107,12 +108,22 @@ var operations = map[string]func(a arguments) (any, error){
 		}
 		return nil, nil
 	},
+	"freeze": func(a arguments) (any, error) { return hasEndedAfterFreeze(find[muster.Lock](a[0]).Context()), nil },
 	"unlock": func(a arguments) (any, error) { return nil, find[muster.Lock](a[0]).Unlock(ctx) },
 	"unsendable": func(a arguments) (any, error) {
 		values := muster.Fields{"nan": math.NaN(), "huge": int64(1<<53 + 1)}
 		return client.Put(ctx, "unsendable", values[a.text(0)])
 	},
 	"close": func(arguments) (any, error) { client.Close(); return nil, nil },
+}
+
+// hasEndedAfterFreeze spins until it sees the gap, since the signal may take effect a little later.
+func hasEndedAfterFreeze(watched context.Context) bool {
+	since := time.Now()
+	_ = syscall.Kill(os.Getpid(), syscall.SIGSTOP)
+	for time.Since(since) < 100*time.Millisecond {
+	}
+	return watched.Err() != nil
 }
 
 func main() {

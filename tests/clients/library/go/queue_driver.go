@@ -74,6 +74,8 @@ func handleJob(running context.Context, job *muster.Job) (any, error) {
 		return repeatSteps(job, names)
 	}
 	switch must(muster.As[any](job.Body, nil)) {
+	case "freeze":
+		return client.Call(ctx, job.Queue, hasEndedAfterFreeze(running))
 	case "odd":
 		return nil, (*muster.Error)(nil)
 	case "quit":

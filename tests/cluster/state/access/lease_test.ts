@@ -31,9 +31,7 @@ Deno.test("a lease is reckoned from when it was asked for, not from when the ans
   assertEquals(lease.isHeld, true);
   // The timer is late: nobody may believe in it all the same.
   state.clock.time = 700;
-  assertEquals([lease.isHeld, lease.signal.aborted], [false, false]);
-  state.clock.advance(700);
-  assertEquals(lease.signal.aborted, true);
+  assertEquals([lease.isHeld, lease.signal.aborted], [false, true]);
   assertEquals((await lease.lost).code, "LEASE_NOT_FOUND");
 });
 

@@ -17,6 +17,7 @@ from .._client import Client
 from .._codec import Message, milliseconds, without_none
 from .._deadline import Deadline, task_cancellation
 from .._errors import ClusterError, unwrap
+from .._peer import Peer
 from .._threads import CoroutineRunner, in_thread, spawn
 from .._worker import Services, blocking_handlers
 from ._fake_job import FakeJob, FakeSignal, JobResult
@@ -27,7 +28,6 @@ from ._fake_member import (
     MemoryChannel,
     Supplied,
     copied,
-    peer_on,
     redirect,
 )
 
@@ -86,7 +86,7 @@ class FakeCluster:
             return None
 
         channel = MemoryChannel(answer)
-        peer = peer_on(channel)
+        peer = Peer(channel)
         with self._checked():
             peer.start(blocking_handlers(services, self._runner), 1)
             # The handler's own deadline is later, so that a hang is always reported as one.

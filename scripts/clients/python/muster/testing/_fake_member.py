@@ -13,6 +13,7 @@ from .._codec import Message, decode, encode, json_copy
 from .._config import Address
 from .._connector import Connector
 from .._consumer import QUEUE_SERVICE
+from .._deadline import Deadline
 from .._errors import ClusterError, error_text
 from .._peer import Peer
 from .._session import Session
@@ -132,6 +133,9 @@ class MemoryChannel:
         if message["type"] != "cancel" and message != {"type": "members"}:  # Neither needs a reply.
             spawn(lambda: self._respond(message))
 
+    def was_paused(self) -> bool:
+        return False
+
     def shutdown(self) -> None:
         self._inbox.put(b"")
 
@@ -151,21 +155,15 @@ class MemoryChannel:
             self.put({**answer, "id": message.get("id", -1)})
 
 
-def peer_on(channel: MemoryChannel) -> Peer:
-    peer = Peer(channel)
-    peer.cluster = "fake"
-    return peer
-
-
 class _MemoryConnector(Connector):
     def __init__(self, answer: Answer) -> None:
         super().__init__([FAKE_ADDRESS], None)
         self._answer = answer
 
-    def _open(self, address: Address, timeout: float, requests: tuple[Message, ...]) -> Peer:
+    def _open(self, address: Address, deadline: Deadline, requests: tuple[Message, ...]) -> Peer:
         for request in requests:
             self._answer(request)
-        return peer_on(MemoryChannel(self._answer))
+        return Peer(MemoryChannel(self._answer))
 
 
 def redirect(client: Client, answer: Answer) -> Client:
