@@ -3,7 +3,11 @@
  * and so become the programs of one application. A `Draft` has the facts about one service.
  */
 import { type JsonObject, messageOf } from "../../../base/core/mod.ts";
-import { foreignSyntaxFaults, readApplication } from "../../../hosting/apps/config/mod.ts";
+import {
+  foreignSyntaxFaults,
+  readApplication,
+  withDefaults,
+} from "../../../hosting/apps/config/mod.ts";
 import { objectOf } from "../model/mod.ts";
 import { noteSaving } from "./append_only.ts";
 import type { ChosenGroup } from "./choices.ts";
@@ -76,7 +80,7 @@ function buildVariablesOf({ name: app, drafts }: Group): Record<string, string> 
 
 function faultsOf(file: JsonObject): string[] {
   try {
-    return foreignSyntaxFaults(readApplication(file));
+    return foreignSyntaxFaults(withDefaults(readApplication(file)));
   } catch (error) {
     return [messageOf(error)];
   }

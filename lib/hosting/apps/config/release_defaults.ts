@@ -83,11 +83,11 @@ function needsSingleton(application: Application, plan: ProgramPlan): boolean {
   const { programs, volumes = {} } = application;
   const entry = programs[plan.name] ?? {};
   const scheduler = schedulerOf(plan);
-  if (!scheduler || ["singleton", "replicas", "group"].some((field) => field in entry)) {
-    return false;
-  }
-  const isOnOneMember = Object.values(volumes)
-    .some(({ perMember, source, copies }) => !perMember && !source && !copies);
+  if (!scheduler || "singleton" in entry) return false;
+  const isOnOneMember = entry["replicas"] === 1 || "group" in entry ||
+    Object.values(volumes).some(({ perMember, source, copies }) =>
+      !perMember && !source && !copies
+    );
   if (isOnOneMember && plan.supervision.workers[1] === 1) return false;
   const problem = `programs.${plan.name} runs a scheduler, and each instance would start every ` +
     "periodic task";

@@ -42,7 +42,7 @@ testRows([
       pair: { command: ["celery", "beat"], deploy: { replicas: 2 } },
       web: { ...DB, image: "web", expose: ["80"] },
     },
-    options: { web: { ...SITE.web, replace: "overlap" } },
+    options: { web: { ...SITE.web, replace: "overlap" }, pair: { singleton: false } },
     fields: {
       "beat.singleton": true,
       "beat.replicas": undefined,

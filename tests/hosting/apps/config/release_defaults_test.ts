@@ -27,7 +27,8 @@ Deno.test("a release stores the defaults that its programs need, and no others",
     { app: BEAT, added: { singleton: true } },
     { app: { ...BEAT, command: "cd src && celery beat 2>&1" }, added: { singleton: true } },
     { app: BEAT, file: VOLUME },
-    { app: { ...BEAT, replicas: 2 } },
+    { app: { ...BEAT, replicas: 1 } },
+    { app: { ...BEAT, replicas: 2, singleton: false } },
     { app: { ...BEAT, singleton: false, workers: 2 } },
     { app: { command: "php artisan schedule:run", cron: "* * * * *" } },
     { app: { ...WEB, command: "node clock.js" } },
@@ -56,6 +57,8 @@ Deno.test("a scheduler that may or may not be meant to run once is refused", () 
     { ...WORKER, command: "python manage.py run_huey" },
     { ...WEB, command: "crond && exec apache2" },
     { ...BEAT, workers: 3 },
+    { ...BEAT, replicas: 1, workers: 3 },
+    { ...WORKER, command: "celery worker -B", replicas: 3 },
   ];
   for (const app of apps) assertThrows(() => releaseOf(app), TypeError, '"singleton": false');
 });
