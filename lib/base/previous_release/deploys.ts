@@ -9,6 +9,9 @@ export const ACCEPTS_NEEDS_RESTART = { acceptsNeedsRestart: true } as const;
  */
 export const KNOWS_CHOICES = { knowsChoices: true } as const;
 
+/** The first release that refuses to deploy a value like `${NAME}` in `env`. */
+export const REFUSES_REFERENCES = "0.9.0";
+
 /** For each of these top-level fields, the field that 0.8.0 adds to every program. */
 const VERSION_MARKS: Readonly<Record<string, string>> = {
   env: "needsTopLevelEnv",

@@ -12,6 +12,11 @@ export {
   knowsOwnUser,
   unstatedVersion,
 } from "./capabilities.ts";
-export { ACCEPTS_NEEDS_RESTART, KNOWS_CHOICES, withVersionMarks } from "./deploys.ts";
+export {
+  ACCEPTS_NEEDS_RESTART,
+  KNOWS_CHOICES,
+  REFUSES_REFERENCES,
+  withVersionMarks,
+} from "./deploys.ts";
 export { ISOLATES_BY_DEFAULT } from "./isolation.ts";
 export { ASK_AGAIN_IF_ISOLATED } from "./secret_values.ts";

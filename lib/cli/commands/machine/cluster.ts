@@ -2,6 +2,7 @@ import {
   type AppList,
   type DrainedProgram,
   IMAGE_CHECK_SERVICE,
+  type VariablesView,
   type VolumeList,
   type VolumeView,
 } from "../../../hosting/apps/protocol/mod.ts";
@@ -219,6 +220,20 @@ export class Cluster {
       if (!(error instanceof ClusterError)) throw error;
       return [];
     }
+  }
+
+  /** The variables of each application's live release. None if the master cannot say. */
+  async variables(): Promise<Map<string, VariablesView>> {
+    const variables = new Map<string, VariablesView>();
+    try {
+      await using apps = await AppClient.connect(this.#target());
+      for (const { name: app } of (await apps.ask({ op: "list" })).apps) {
+        variables.set(app, await apps.ask({ op: "variables", app }));
+      }
+    } catch (error) {
+      if (!(error instanceof ClusterError)) throw error;
+    }
+    return variables;
   }
 
   /** The programs of the members that answer. */

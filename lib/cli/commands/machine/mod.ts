@@ -25,6 +25,7 @@
  * | what is known of a host                       | `host.ts`                           |
  * | the checks before any change                  | `checks.ts`, `ports.ts`             |
  * | hosts that are too far behind to upgrade      | `outdated.ts`                       |
+ * | live passwords that are a variable's name     | `passwords.ts`                      |
  * | the first node, names, addresses and settings | `plan.ts`, `addresses.ts`           |
  * | builds, system packages and the user pool     | `software.ts`                       |
  * | requests to the cluster                       | `cluster.ts`                        |

@@ -16,6 +16,7 @@ import { type Inventory, saveInventory, takeInventory } from "./inventory.ts";
 import { MACHINE_SETTLE_MS } from "./limits.ts";
 import { currentLogin, destinationsOf, openHosts, openLogin } from "./logins.ts";
 import { refuseOutdated } from "./outdated.ts";
+import { passwordProblems } from "./passwords.ts";
 import { awaitRedundancy, memberOf, sortForRestart } from "./restarts.ts";
 import { inParallel, isHost, type Session } from "./session.ts";
 import {
@@ -141,19 +142,22 @@ function allHosts(cluster: Cluster, { hosts, missing }: Inventory): readonly Hos
 
 async function checkVersions(cluster: Cluster, software: readonly Software[]): Promise<void> {
   const versions = await cluster.versions();
+  const passwords = await passwordProblems(cluster, [...versions.values()]);
   const isChosen = cluster.session.args.text("package") !== undefined;
-  refuse(software.flatMap(({ host, muster: { version } }) => {
-    const { name } = memberOf(cluster, host);
-    const running = versions.get(name) ?? (host.build || version);
-    return versionProblems(version, new Map(versions).set(name, running)).concat(
-      about(
-        host,
-        !isChosen && compareVersions(version, running) < 0 &&
-          `it runs ${running}, which is newer than this muster: to roll back, pass --package`,
-      ),
-      isolationProblems(host, running),
-    );
-  }));
+  refuse(
+    software.flatMap(({ host, muster: { version } }) => {
+      const { name } = memberOf(cluster, host);
+      const running = versions.get(name) ?? (host.build || version);
+      return versionProblems(version, new Map(versions).set(name, running)).concat(
+        about(
+          host,
+          !isChosen && compareVersions(version, running) < 0 &&
+            `it runs ${running}, which is newer than this muster: to roll back, pass --package`,
+        ),
+        isolationProblems(host, running),
+      );
+    }).concat(passwords),
+  );
 }
 
 async function replace(cluster: Cluster, host: Host, build: string): Promise<void> {

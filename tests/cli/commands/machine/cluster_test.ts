@@ -4,6 +4,7 @@ import { parseFlags } from "../../../../lib/cli/arguments/flags.ts";
 import { versionCommand } from "../../../../lib/cli/commands/version_command.ts";
 import { systemContext } from "../../../../lib/cli/system_context.ts";
 import { Cluster } from "../../../../lib/cli/commands/machine/cluster.ts";
+import { passwordProblems } from "../../../../lib/cli/commands/machine/passwords.ts";
 import { Session } from "../../../../lib/cli/commands/machine/session.ts";
 import { MemberFiles } from "../../../../lib/hosting/apps/files/mod.ts";
 import { ClusterError, sleep } from "../../../../lib/base/core/mod.ts";
@@ -44,6 +45,17 @@ Deno.test("the client creates, lists and revokes tokens", async () => {
       usesLeft: 1,
     }]);
     await assertRejects(() => cluster.revokeToken(admin.id), ClusterError, "There is no token");
+  });
+});
+
+Deno.test("an upgrade names a live password that is only a variable's name", async () => {
+  using world = await DeployWorld.of([["--deploys"]]);
+  const env = { ADMIN_PASSWORD: "${ADMIN_PASSWORD}", FORMAT: "${LEVEL}", TOKEN: "pa$$WORD" };
+  assertRun(await world.deploy({ version: "v1" }, { env, literalEnv: Object.keys(env) }), 0);
+  await withCluster(world, async (cluster) => {
+    const problems = await passwordProblems(cluster, ["0.8.0"]);
+    assertMatch(problems.join("\n"), /^shop runs .* in ADMIN_PASSWORD: .*muster secret set.*$/);
+    assertEquals(await passwordProblems(cluster, ["0.8.0", "0.9.0"]), []);
   });
 });
 
