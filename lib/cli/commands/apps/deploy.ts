@@ -47,7 +47,10 @@ import type { PreparedImages } from "./deploy_image.ts";
 type Member = DeployPlan["members"][number];
 
 /** The files of a release. */
-export type ReleaseSource = Pick<LocalFiles, "application" | "pack" | "saveCache"> & Environments;
+export type ReleaseSource =
+  & Pick<LocalFiles, "application" | "pack" | "saveCache">
+  & Partial<Pick<LocalFiles, "literalEnv">>
+  & Environments;
 
 /** What the flags of a deploy say. */
 export interface DeployOptions {
@@ -104,9 +107,15 @@ export async function deployRelease(
   { message, choices, isForced, isDryRun, images }: DeployOptions,
 ): Promise<void> {
   const wanted = { ...local.application, ...images?.override };
-  const request = { application: wanted, ...choices };
+  let request: PlannedRelease["request"] = { application: wanted, ...choices };
   if (isDryRun) showMergedFile(session, local);
-  let plan = await session.ask({ op: "plan", ...request });
+  let plan = await session.ask({ op: "plan", ...request }).catch((error) => {
+    // A master of 0.8.0 would refuse `literalEnv`, so only one that misses it gets it.
+    const { literalEnv } = local;
+    if (!literalEnv?.length || !ClusterError.from(error).details?.["hasForeignSyntax"]) throw error;
+    request = { ...request, application: { ...wanted, literalEnv } };
+    return session.ask({ op: "plan", ...request });
+  });
   // Take `after` from the first plan, so that the master also detects a conflicting rollout that
   // starts during the pull or build.
   const { after } = plan;

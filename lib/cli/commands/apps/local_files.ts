@@ -7,6 +7,7 @@ import {
   readApplication,
   readEnvironment,
 } from "../../../hosting/apps/config/mod.ts";
+import { unexpandedVariables } from "../../../hosting/workers/configuration/mod.ts";
 import { type HashCache, pack, type Packed } from "../../../hosting/apps/files/mod.ts";
 import { ClusterError, type FileSystem, isJsonObject, messageOf } from "../../../base/core/mod.ts";
 import { parseFile } from "../../arguments/json_body.ts";
@@ -27,6 +28,8 @@ export class LocalFiles {
   readonly environment: Environment | undefined;
   /** The names of all of the file's environments. */
   readonly environments: readonly string[];
+  /** The variables of `application` whose values only look like references to others. */
+  readonly literalEnv: string[];
   /** Its absolute path. */
   readonly directory: string;
   readonly #context: CommandContext;
@@ -36,11 +39,12 @@ export class LocalFiles {
     context: CommandContext,
     files: FileSystem,
     directory: string,
-    read: Pick<LocalFiles, "application" | "environment" | "environments">,
+    read: Pick<LocalFiles, "application" | "environment" | "environments" | "literalEnv">,
   ) {
     this.application = read.application;
     this.environment = read.environment;
     this.environments = read.environments;
+    this.literalEnv = read.literalEnv;
     this.#context = context;
     this.#files = files;
     this.directory = directory;
@@ -52,7 +56,7 @@ export class LocalFiles {
     directory: string,
     context: CommandContext,
   ): Promise<LocalFiles> {
-    const read = { application, environment: undefined, environments: [] };
+    const read = { application, environment: undefined, environments: [], literalEnv: [] };
     return new LocalFiles(context, await fileSystemOf(context), directory, read);
   }
 
@@ -88,6 +92,10 @@ export class LocalFiles {
         application: chosen.application,
         environment,
         environments: Object.keys(valid.environments ?? {}),
+        // A named backup may add one to those that the file lists.
+        literalEnv: unexpandedVariables(chosen.application as unknown as ApplicationFile).map((
+          { name },
+        ) => name),
       });
     } catch (cause) {
       throw new UsageError(`${sanitize(path)}: ${sanitize(messageOf(cause))}`, { cause });

@@ -1,7 +1,9 @@
 import { assert, assertEquals } from "@std/assert";
 import { posix } from "node:path";
 import type { JsonObject, Processes } from "../../../../lib/base/core/mod.ts";
+import { LocalFiles } from "../../../../lib/cli/commands/apps/local_files.ts";
 import { ClusterVersion } from "../../../../lib/cluster/state/mod.ts";
+import { readApplication } from "../../../../lib/hosting/apps/config/mod.ts";
 import { ReleaseChecks } from "../../../../lib/hosting/apps/master/requests/release_checks.ts";
 import { DESK } from "../../../cli/simulated_machines.ts";
 import { ScriptedProcesses } from "../../../support/simulation/scripted_processes.ts";
@@ -96,16 +98,19 @@ Deno.test("hooks get the variables on which all programs agree", async (t) => {
 
   await t.step("also from the envFile that they share", async () => {
     const programs = { app: { ...DAEMON, cwd: "src", envFile: "../settings", env: { ROLE: "a" } } };
+    const token = "x7Kq9mZ2vB4n";
     const processes: Processes = ScriptedProcesses.prototype;
     using _files = inject(processes, "readEnvFile", () => (path, cwd) => {
       const text = world.machines.fileSystem(1).text(posix.join(cwd ?? "/", path));
       return new TextEncoder().encode(text);
     });
     world.machines.fileSystem(DESK).put("/shop/src/main", "");
-    world.machines.fileSystem(DESK).put("/shop/settings", "DB=from-file\nROLE=b\n");
+    world.machines.fileSystem(DESK).put("/shop/settings", `DB=from-file\nROLE=b\nTOKEN=${token}\n`);
     assertRun(await world.deploy({ version: "v2" }, { programs }), 0);
     assertEquals(variablesOf("migrate"), ["from-file", undefined, undefined, undefined, "a"]);
     assertEquals(variablesOf("install"), variablesOf("migrate"));
+    // A process's secrets are what is masked in its output.
+    assertEquals(world.started.findLast(({ name }) => name === "migrate")?.secrets["TOKEN"], token);
   });
 });
 
@@ -114,6 +119,13 @@ Deno.test("a reference to a variable is refused, unless it is meant as text", as
   const env = { ADMIN_PASSWORD: "${ADMIN_PASSWORD}", HASH: "$2y$10$ABC/DEF", KEY: "$$A1 pa$$WORD" };
   const file = { programs: { app: { ...DAEMON, env } } };
   assertRun(await world.deploy({ version: "v1" }, file), 2, "in ADMIN_PASSWORD,", '"literalEnv"');
+  {
+    // The master refuses it too, whichever client sends it.
+    using _unchecked = inject(LocalFiles, "open", () => (_path, context) => {
+      return LocalFiles.of(readApplication({ name: "shop", ...file }), "/shop", context);
+    });
+    assertRun(await world.deploy({ version: "v1" }, file), 1, "in ADMIN_PASSWORD,");
+  }
   assertEquals(world.started, []);
   assertRun(await world.deploy({ version: "v1" }, { ...file, literalEnv: ["ADMIN_PASSWORD"] }), 0);
   const given = world.started.find(({ name }) => name === "app")?.env;

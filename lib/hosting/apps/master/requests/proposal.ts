@@ -2,8 +2,10 @@ import { ClusterError, type JsonObject, messageOf } from "../../../../base/core/
 import type { ClusterVersion } from "../../../../cluster/state/mod.ts";
 import {
   type Application,
+  type ApplicationFile,
   asWritten,
   checkSchedules,
+  checkWrittenFile,
   defaultNotes,
   foreignSyntaxFaults,
   readApplication,
@@ -26,6 +28,7 @@ export async function proposalOf(
   const { approve, volumeOn } = request;
   const { current } = await version.read();
   const { written, application } = await parse(request.application, current >= 9);
+  if (current >= 9) checkSyntax(request.application, written);
   checkPublicPaths(written);
   checkSavesData(written);
   if (Object.values(application.programs).some(({ replace }) => replace === "overlap")) {
@@ -50,6 +53,17 @@ export async function proposalOf(
     volumeOn,
     ...request.op === "plan" && { assumedSecrets: request.assumedSecrets },
   };
+}
+
+/** Refuses the syntax of other tools. Compose's conversion gives each file a project and an image. */
+function checkSyntax(given: JsonObject, written: Application): void {
+  if (written.project !== undefined && written.image !== undefined) return;
+  try {
+    checkWrittenFile(given as unknown as ApplicationFile, written);
+  } catch (cause) {
+    const details = { hasForeignSyntax: true };
+    throw new ClusterError("BAD_REQUEST", messageOf(cause), { cause, details });
+  }
 }
 
 async function parse(
