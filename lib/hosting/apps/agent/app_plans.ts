@@ -160,15 +160,21 @@ export class AppPlans {
       env: this.#variables(release, given.env),
       isolation,
     };
-    let { env } = plan;
+    let variables: Pick<LiveCommand, "env" | "secrets"> = { env: plan.env, secrets };
     try {
       using own = await this.#dependencies.workers.oneOff(plan, secrets);
-      env = own.env;
+      // Its secrets include the passwords of the `envFile`, so that those are masked too.
+      variables = own;
     } catch (error) {
       // The earlier hooks may be what creates the `envFile`.
       if (hook === "migrate") throw error;
     }
-    return { cwd, env: variablesFor(hook, application, env), secrets, isolation };
+    return {
+      cwd,
+      env: variablesFor(hook, application, variables.env),
+      secrets: variables.secrets,
+      isolation,
+    };
   }
 
   /** A command with a program's environment, or else the application's. */
