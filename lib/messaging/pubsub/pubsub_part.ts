@@ -38,12 +38,17 @@ const PASSED_TIME = 0.95;
 
 /** Stores events in the queues that are bound to their topics. */
 export interface EventStore {
-  /** Events that `storeLater` could not store. */
+  /** Events that `storeIfBound` could not store. */
   readonly lost: number;
   /** Stores them in all those queues or in none, and resolves to the number of jobs. */
   store(publication: Publication): Promise<number>;
-  /** Stores them in the background, and counts what it cannot store. */
-  storeLater(publication: Publication): void;
+  /**
+   * Stores those that queues are bound to, in order. The others need no engine, and if there are
+   * only such, it usually returns `undefined`. An error's `unstored` lists the events that failed.
+   */
+  storeIfBound(publication: Publication): Promise<void> | undefined;
+  /** Learns the bindings in the background, ahead of the first event. */
+  prepare(): void;
   /** Resolves when nothing is left to store. */
   emptied(): Promise<void>;
 }
@@ -204,8 +209,7 @@ export class PubSub implements Part {
 
   #publishFor(call: ServedCall, publication: Publication): Promise<Json> {
     const { isAwaited, principal } = publication;
-    if (!isAwaited) return this.#publish(publication);
-    return this.#publish(publication, call.signal).catch((thrown) => {
+    return this.#publish(publication, isAwaited ? call.signal : undefined).catch((thrown) => {
       const error = ClusterError.from(thrown);
       const maySee = call.rights?.allows({ action: "see" }) ?? principal === undefined;
       if (error.code !== "QUEUE_FULL" || maySee) throw thrown;
@@ -239,14 +243,16 @@ export class PubSub implements Part {
     const isStorable = events.some(({ topic }) => !topic.startsWith(CLIENT_PREFIX));
     const conditional = events.length === 1 && mesh.routes.conditionalGroups(events[0]!.topic);
     if (!isAwaited) {
-      if (isStorable) this.#store.storeLater(publication);
       const { deliveries } = mesh.send(events, undefined, undefined, isInTransaction);
+      const stored = isStorable ? this.#store.storeIfBound(publication) : undefined;
+      if (stored !== undefined) await stored.catch((error) => failStoring(error, deliveries));
       return { deliveries, ...conditional && { conditional } };
     }
     const until = clock.now() + timeoutMs / PASSED_TIME;
     const { deliveries, waits } = mesh.send(events, until, signal, isInTransaction);
     const stored = isStorable
       ? this.#store.store({ ...publication, timeoutMs: timeoutMs * PASSED_TIME })
+        .catch((error) => failStoring(error, deliveries))
       : 0;
     const { promise, resolve, reject } = Promise.withResolvers<unknown>();
     const timer = clock.setTimer(timeoutMs, () => {
@@ -268,6 +274,7 @@ export class PubSub implements Part {
     const mesh = this.#mesh ?? await this.#load();
     if (signal.aborted) throw new ClusterError("CANCELLED", "The subscription was cancelled");
     void mesh.start();
+    this.#store.prepare();
     const subscriber = mesh.subscribers.add(pattern, group, owner, signal, principal);
     subscriber.isLossy = isLossy;
     await mesh.sync();
@@ -317,6 +324,12 @@ export class PubSub implements Part {
   #leaving(): ClusterError {
     return new ClusterError("SHUTTING_DOWN", `${this.#node.self.name} is leaving the cluster`);
   }
+}
+
+/** Adds to a queue's error that subscribers have the events, which a repeat would give them twice. */
+function failStoring(thrown: unknown, deliveries: number): never {
+  const error = ClusterError.from(thrown);
+  throw ClusterError.from({ ...error.toJSON(), details: { ...error.details, deliveries } });
 }
 
 function spanName(topic: string): string {

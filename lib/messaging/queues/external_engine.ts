@@ -9,6 +9,8 @@ export interface ExternalContext
   readonly embedded: EmbeddedQueues | undefined;
   /** On the master: connects queues with their `to` services. */
   readonly announce: ServiceDispatch["announce"];
+  /** Reads the bound topics, so that events on others can pass during an outage. */
+  readonly learnBindings: () => void;
 }
 
 /** An engine that stores queues outside the cluster. */

@@ -9,6 +9,7 @@
  * | callers, and the rights of definers             | `authorization.ts`                         |
  * | queues that feed a service                      | `service_dispatch.ts`, `service_runner.ts` |
  * | their replies to XATMI messages                 | `replies/`                                 |
+ * | this member's copy of the bound topics          | `bound_topics.ts`                          |
  * | queues that store events                        | `topic_bindings.ts`                        |
  * | cron and interval arithmetic                    | `timetable.ts`                             |
  * | cron syntax that is refused or rewritten        | `cron_dialects.ts`                         |

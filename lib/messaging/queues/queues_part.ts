@@ -17,6 +17,7 @@ import {
 } from "../../base/rpc/mod.ts";
 import type { Hold, SharedState } from "../../cluster/state/mod.ts";
 import { callerOf, withoutHint } from "./authorization.ts";
+import { BoundTopics } from "./bound_topics.ts";
 import { QueueClient } from "./client/mod.ts";
 import { createQueue, setSchedule } from "./definitions.ts";
 import { EmbeddedQueues } from "./embedded/mod.ts";
@@ -100,6 +101,7 @@ export class Queues implements Part, QueueEngine {
   readonly #node: NodeContext;
   readonly #below: QueueDependencies;
   readonly #hooks: QueueHooks;
+  readonly #boundTopics: BoundTopics;
 
   /** Sets no timer and sends nothing until queues are used. */
   constructor(node: NodeContext, below: QueueDependencies, hooks: QueueHooks) {
@@ -135,12 +137,20 @@ export class Queues implements Part, QueueEngine {
     this.engine?.onTerm.subscribe((queues, signal) => {
       if (this.#external === undefined) dispatch.announce(queues, signal);
     });
-    this.bindings = new TopicBindings(node, this);
+    this.#boundTopics = new BoundTopics(node, {
+      engine: this,
+      membership: below.membership,
+      calls: rpc.client,
+      mayAnswer: () =>
+        this.#external !== undefined || this.engine === undefined || consensus.leader !== undefined,
+      replicated: () => this.#replicatedTopics(),
+    });
+    this.bindings = new TopicBindings(node, this, this.#boundTopics);
     this.services = {
       ...QUEUES.offer((request, call: ServedCall) => this.#serve(request, call)),
       ...dispatch.services,
       ...senders.services,
-      ...this.bindings.services,
+      ...this.#boundTopics.services,
       ...this.engine?.services,
     };
   }
@@ -159,6 +169,7 @@ export class Queues implements Part, QueueEngine {
       embedded: this.engine,
       hold: this.#below.hold,
       announce: (queues, signal) => this.dispatch.announce(queues, signal),
+      learnBindings: () => this.#boundTopics.prepare(),
     };
   }
 
@@ -206,6 +217,19 @@ export class Queues implements Part, QueueEngine {
     yield* queueMetrics(engine?.overview() ?? [], engine?.schedules() ?? []);
   }
 
+  /** Nothing waits for this: a member that misses it only asks the engine needlessly. */
+  #announceUnbinding(): void {
+    if (!this.#boundTopics.isEmpty) void this.#boundTopics.announce([]);
+  }
+
+  #replicatedTopics(): string[] | undefined {
+    const { state } = this.#below;
+    if (this.#external !== undefined || this.engine === undefined) return undefined;
+    // Only a replica that has caught up has a status.
+    if (!state.status?.()) return undefined;
+    return state.table<QueueTable, object>(QUEUE_TABLE).copy.catalog.boundPatterns();
+  }
+
   async #serve(request: QueueRequest, call: ServedCall): Promise<QueueReply> {
     const { id, ports: { clock, ids } } = this.#node;
     if (request.op === "publish") {
@@ -247,7 +271,7 @@ export class Queues implements Part, QueueEngine {
     if (this.#node.phase === "stopped") {
       throw new ClusterError("SHUTTING_DOWN", "This node has stopped");
     }
-    const { membership, rpc: { client, registry: { tracer } } } = this.#below;
+    const { tracer } = this.#below.rpc.registry;
     if (request.op === "schedule-set") {
       return await setSchedule(engine, request, caller) as QueueReply<Request["op"]>;
     }
@@ -255,8 +279,15 @@ export class Queues implements Part, QueueEngine {
       const reply = request.op === "create"
         ? await createQueue(engine, request, caller)
         : await engine.execute<Request>(request, caller);
-      if (request.options?.topics) await this.bindings.announce(membership, client);
+      const topics = request.options?.topics;
+      if (topics) await this.#boundTopics.announce(topics);
+      else if (topics === null) this.#announceUnbinding();
       return reply as QueueReply<Request["op"]>;
+    }
+    if (request.op === "delete") {
+      return await engine.execute<Request>(request, caller).finally(() =>
+        this.#announceUnbinding()
+      );
     }
     if (request.op === "take" && request.job !== undefined && this.#external !== undefined) {
       throw new ClusterError(

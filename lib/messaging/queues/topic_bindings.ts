@@ -1,14 +1,4 @@
-import {
-  CALL_TIMEOUT_MS,
-  ClusterError,
-  isInDoubt,
-  type Millis,
-  OUTCOME_UNKNOWN,
-  RateLimit,
-} from "../../base/core/mod.ts";
-import { reply, singleService, unchecked } from "../../base/core/shapes/mod.ts";
-import type { MembershipService } from "../../cluster/membership/mod.ts";
-import { isLive } from "../../cluster/membership/swim/mod.ts";
+import { ClusterError, isInDoubt, type Millis, OUTCOME_UNKNOWN } from "../../base/core/mod.ts";
 import type { NodeContext } from "../../base/part/mod.ts";
 import type { Publication } from "../pubsub/client/mod.ts";
 import {
@@ -16,55 +6,62 @@ import {
   type EncodedEvent,
   EVENT_BATCH_BYTES,
   Fifo,
-  LOSS_WARNING_MS,
-  PatternIndex,
-  SYNC_MS,
 } from "../pubsub/fanout/mod.ts";
 import type { EventStore } from "../pubsub/mod.ts";
-import type { MemberCalls, SystemServices } from "../../base/rpc/mod.ts";
+import type { BoundTopics } from "./bound_topics.ts";
 import { BATCH_JOBS, type QueueEngine, type QueueReply } from "./protocol/mod.ts";
 
-/** The system service that tells a member that the bound topics have changed. */
-const CHANGED = singleService("muster.queue-topics", { from: "member" }, {
-  request: unchecked<null>(),
-  reply: reply<void>(),
-});
-/** Milliseconds for which a member trusts its copy of them, in case it missed that call. */
-const COPY_MS = 5_000;
+/** The share of its time that the engine gets, so that it can explain a failure. */
+const ENGINE_TIME = 0.95;
 
-/**
- * Passes events to the queues bound to their topics. The engine does the matching; the copy
- * of the patterns here only spares it the events that nobody waits for and no queue wants.
- */
+/** An event on its way to the queues. */
+interface Entry {
+  readonly event: EncodedEvent;
+  /** Its position in its publication. */
+  readonly position: number;
+  /** Why it is not stored, or may not be, as of now. */
+  failure: ClusterError | undefined;
+}
+
+/** The events of one publication that queues are bound to. */
+interface Ticket {
+  readonly entries: Entry[];
+  readonly bytes: number;
+  readonly giveUpAt: Millis;
+  /** Answers the publisher. Only the first call counts. */
+  readonly end: () => void;
+}
+
+/** Tickets of one caller that share a request to the engine. */
+interface Round extends Pick<Publication, "principal" | "traceparent"> {
+  readonly tickets: Ticket[];
+  events: number;
+  bytes: number;
+}
+
+/** Passes events to the queues bound to their topics, and tells each publisher the outcome. */
 export class TopicBindings implements EventStore {
-  /** What other members call. */
-  readonly services: SystemServices = CHANGED.offer(() => void (this.#freshUntil = -Infinity));
   lost = 0;
   readonly #node: NodeContext;
   readonly #engine: QueueEngine;
-  readonly #warnings = new RateLimit(1, LOSS_WARNING_MS);
-  readonly #waiting = new Fifo<Publication & { bytes: number }>();
-  /** The last of those, which more events may join. */
-  #open: Publication & { bytes: number } | undefined;
+  readonly #bound: BoundTopics;
+  readonly #waiting = new Fifo<Round>();
+  /** The last of those, which more tickets may join. */
+  #open: Round | undefined;
   #bytes = 0;
   #storing: Promise<void> | undefined;
-  #bound = indexOf([">"]);
-  #freshUntil: Millis = -Infinity;
+  readonly #notTried = new ClusterError("TIMEOUT", "Earlier events still wait for the queues");
+  readonly #unanswered = new ClusterError("TIMEOUT", "No answer in time", OUTCOME_UNKNOWN);
 
   /** Asks nothing until an event is published. */
-  constructor(node: NodeContext, engine: QueueEngine) {
+  constructor(node: NodeContext, engine: QueueEngine, bound: BoundTopics) {
     this.#node = node;
     this.#engine = engine;
+    this.#bound = bound;
   }
 
-  /** Resolves when the reachable members know that a binding has changed. */
-  async announce(membership: MembershipService, calls: MemberCalls): Promise<void> {
-    const members = membership.members().filter(({ state }) => isLive(state));
-    await Promise.allSettled(
-      members.map(({ id }) =>
-        CHANGED.call(null, (service, body) => calls.call(id, { service, body, timeoutMs: SYNC_MS }))
-      ),
-    );
+  prepare(): void {
+    this.#bound.prepare();
   }
 
   async store(publication: Publication): Promise<number> {
@@ -81,71 +78,94 @@ export class TopicBindings implements EventStore {
     });
   }
 
-  storeLater(publication: Publication): void {
-    const isKnown = this.#storing === undefined && this.#isFresh;
-    const events = isKnown ? this.#wanted(publication.events) : publication.events;
-    if (events.length === 0) return;
-    if (this.#bytes >= BACKLOG_CHARACTERS) {
-      const error = new ClusterError("OVERLOADED", "they are published too fast");
-      return this.#lose(this.#wanted(events), error);
-    }
-    const { principal, traceparent } = publication;
-    for (const event of events) {
-      let open = this.#open;
-      if (
-        open === undefined || open.principal !== principal || open.traceparent !== traceparent ||
-        open.events.length >= BATCH_JOBS || open.bytes >= EVENT_BATCH_BYTES
-      ) {
-        open = this.#open = {
-          ...publication,
-          timeoutMs: CALL_TIMEOUT_MS,
-          events: [],
-          bytes: 0,
-        };
-        this.#waiting.push(open);
-      }
-      open.events.push(event);
-      open.bytes += event.bytes;
-      this.#bytes += event.bytes;
-    }
-    this.#storing ??= this.#storeAll();
+  storeIfBound(publication: Publication): Promise<void> | undefined {
+    const giveUpAt = this.#node.ports.clock.now() + publication.timeoutMs;
+    const learning = this.#bound.learning();
+    if (learning === undefined) return this.#enqueue(publication, giveUpAt);
+    return learning.then(() => this.#enqueue(publication, giveUpAt));
   }
 
   async emptied(): Promise<void> {
+    await this.#bound.learned;
     await this.#storing;
   }
 
-  get #isFresh(): boolean {
-    return this.#node.ports.clock.now() < this.#freshUntil;
+  #enqueue(publication: Publication, giveUpAt: Millis): Promise<void> | undefined {
+    const entries: Entry[] = [];
+    let bytes = 0;
+    publication.events.forEach((event, position) => {
+      if (!this.#bound.includes(event.topic)) return;
+      entries.push({ event, position, failure: this.#notTried });
+      bytes += event.bytes;
+    });
+    if (entries.length === 0) return undefined;
+    const { clock } = this.#node.ports;
+    const { promise, resolve: end } = Promise.withResolvers<void>();
+    const timer = clock.setTimer(Math.max(1, giveUpAt - clock.now()), end);
+    if (this.#bytes < BACKLOG_CHARACTERS) {
+      this.#join(publication, { entries, bytes, giveUpAt, end });
+    } else {
+      mark(entries, new ClusterError("OVERLOADED", "Events arrive faster than they are stored"));
+      end();
+    }
+    return promise.then(() => {
+      timer.cancel();
+      const failed = entries.filter(({ failure }) => failure !== undefined);
+      this.lost += failed.length;
+      if (failed.length > 0) throw unstored(failed, publication.events.length);
+    });
   }
 
-  #wanted(events: readonly EncodedEvent[]): EncodedEvent[] {
-    const bound = this.#bound;
-    return bound === undefined ? [] : events.filter(({ topic }) => bound.match(topic).length > 0);
+  #join({ principal, traceparent }: Publication, ticket: Ticket): void {
+    let open = this.#open;
+    if (
+      open === undefined || open.principal !== principal || open.traceparent !== traceparent ||
+      open.events + ticket.entries.length > BATCH_JOBS || open.bytes >= EVENT_BATCH_BYTES
+    ) {
+      open = this.#open = { principal, traceparent, tickets: [], events: 0, bytes: 0 };
+      this.#waiting.push(open);
+    }
+    open.tickets.push(ticket);
+    open.events += ticket.entries.length;
+    open.bytes += ticket.bytes;
+    this.#bytes += ticket.bytes;
+    this.#storing ??= this.#storeAll();
   }
 
+  /** One round at a time, so that a retry cannot reorder events. */
   async #storeAll(): Promise<void> {
+    const { clock } = this.#node.ports;
     for (let next = this.#waiting.shift(); next !== undefined; next = this.#waiting.shift()) {
       if (next === this.#open) this.#open = undefined;
-      if (!this.#isFresh) await this.#refresh();
-      await this.#storeOrCount({ ...next, events: this.#wanted(next.events) });
+      // A ticket that has timed out was reported as not stored, and must stay so.
+      const tickets = next.tickets.filter(({ giveUpAt }) => giveUpAt > clock.now() + 1);
+      const giveUpAt = Math.max(...tickets.map(({ giveUpAt }) => giveUpAt));
+      await this.#storeEntries(next, tickets.flatMap(({ entries }) => entries), giveUpAt);
+      for (const { end } of next.tickets) end();
       this.#bytes -= next.bytes;
     }
     this.#storing = undefined;
   }
 
-  async #storeOrCount(publication: Publication): Promise<void> {
-    if (publication.events.length === 0) return;
-    const { stored, error } = await this.#storeInParts(publication);
-    if (error === undefined) return;
-    const events = publication.events.slice(stored);
-    const byTopic = Map.groupBy(events, ({ topic }) => topic);
-    if (error.code !== "QUEUE_FULL" || byTopic.size === 1) return this.#lose(events, error);
+  async #storeEntries(round: Round, entries: Entry[], giveUpAt: Millis): Promise<void> {
+    if (entries.length === 0) return;
+    mark(entries, this.#unanswered);
+    const { stored, error } = await this.#storeInParts({
+      principal: round.principal,
+      traceparent: round.traceparent,
+      events: entries.map(({ event }) => event),
+      isAwaited: false,
+      timeoutMs: (giveUpAt - this.#node.ports.clock.now()) * ENGINE_TIME,
+    });
+    const rest = entries.slice(stored);
+    mark(entries.slice(0, stored), undefined);
+    mark(rest, error);
+    const byTopic = Map.groupBy(rest, ({ event }) => event.topic);
+    if (error?.code !== "QUEUE_FULL" || byTopic.size === 1) return;
     // A full queue must not cost the events on topics that it is not bound to. That holds even in
     // doubt, as after every failover, at the small risk that the lost attempt stores them too.
-    await Promise.all(
-      byTopic.values().map((events) => this.#storeOrCount({ ...publication, events })),
-    );
+    await Promise.all(byTopic.values().map((same) => this.#storeEntries(round, same, giveUpAt)));
+    if (isInDoubt(error)) mark(rest.filter(({ failure }) => failure !== undefined), error);
   }
 
   /** Stores events in order, in smaller parts if need be, up to the first that fails alone. */
@@ -153,12 +173,12 @@ export class TopicBindings implements EventStore {
     publication: Publication,
   ): Promise<{ jobs: number; stored: number; error?: ClusterError }> {
     const { clock } = this.#node.ports;
-    const { events: all, isAwaited } = publication;
+    const { events: all } = publication;
     const giveUpAt = clock.now() + publication.timeoutMs;
     let [jobs, stored, size] = [0, 0, all.length];
     do {
       const events = all.slice(stored, stored + size);
-      const timeoutMs = isAwaited ? Math.max(1, giveUpAt - clock.now()) : publication.timeoutMs;
+      const timeoutMs = Math.max(1, Math.floor(giveUpAt - clock.now()));
       try {
         jobs += (await this.#request({ ...publication, events, timeoutMs })).jobs;
         stored += events.length;
@@ -171,32 +191,29 @@ export class TopicBindings implements EventStore {
     return { jobs, stored };
   }
 
-  async #refresh(): Promise<void> {
-    const { clock } = this.#node.ports;
-    // A change that is announced during the request resets this.
-    this.#freshUntil = Infinity;
-    const request = { events: [], isAwaited: false, timeoutMs: CALL_TIMEOUT_MS };
-    try {
-      this.#bound = indexOf((await this.#request(request)).topics ?? []);
-    } catch {
-      // The last copy has to do.
-    }
-    this.#freshUntil = Math.min(this.#freshUntil, clock.now() + COPY_MS);
-  }
-
   async #request({ events: encoded, ...caller }: Publication): Promise<QueueReply<"publish">> {
     const events = encoded.map(({ topic, text }) => ({ topic, body: JSON.parse(text) }));
     const requestId = this.#node.ports.ids.next();
     return await this.#engine.execute({ op: "publish", events, requestId }, caller);
   }
+}
 
-  #lose(events: readonly EncodedEvent[], { code, message: reason }: ClusterError): void {
-    const [first] = events;
-    this.lost += events.length;
-    if (first === undefined || !this.#warnings.take(this.#node.ports.clock.now())) return;
-    const message = `Any queues bound to "${first.topic}" are losing events: ${reason}`;
-    this.#node.events.emit({ event: "warning", code, message });
-  }
+function mark(entries: readonly Entry[], failure: ClusterError | undefined): void {
+  for (const entry of entries) entry.failure = failure;
+}
+
+/** The error of a publication of `count` events, of which these are not stored, or may not be. */
+function unstored(failed: readonly Entry[], count: number): ClusterError {
+  const error = failed[0]?.failure as ClusterError;
+  const positions = (entries: readonly Entry[]) => entries.map(({ position }) => position);
+  const doubtful = positions(failed.filter(({ failure }) => isInDoubt(failure)));
+  const isSafeToRepeat = doubtful.length === 0 && failed.length === count;
+  const details = {
+    ...error.details,
+    ...!isSafeToRepeat && OUTCOME_UNKNOWN.details,
+    ...count > 1 && { unstored: positions(failed), doubtful },
+  };
+  return ClusterError.from({ ...error.toJSON(), details });
 }
 
 /**
@@ -206,10 +223,4 @@ export class TopicBindings implements EventStore {
 function lacksRoom(error: ClusterError): boolean {
   const { code } = error;
   return code === "TOO_LARGE" || (["QUEUE_FULL", "NO_SPACE"].includes(code) && !isInDoubt(error));
-}
-
-function indexOf(patterns: readonly string[]): PatternIndex<true> | undefined {
-  const index = new PatternIndex<true>();
-  for (const pattern of patterns) index.add(pattern, true);
-  return patterns.length > 0 ? index : undefined;
 }

@@ -1,4 +1,4 @@
-import { assertEquals, assertMatch } from "@std/assert";
+import { assertEquals, assertLess, assertMatch } from "@std/assert";
 import { SimulatedCluster } from "../../cli/simulated_cluster.ts";
 import { SimCluster } from "../../sim/sim_cluster.ts";
 import { failureOf } from "../../support/local_cluster.ts";
@@ -66,4 +66,56 @@ Deno.test("a publisher with a stale view never reports success without storing",
   );
   const metrics = JSON.stringify(await run(node.call("muster.metrics")));
   assertMatch(metrics, /"muster_events_lost_total",40,\{"reason":"queue"/);
+});
+
+/** Three voters with a queue that is bound to "bound". */
+async function boundCluster() {
+  const cluster = await SimCluster.of(3, 1, { isDurable: true });
+  const { world } = cluster;
+  const run = <T>(promise: Promise<T>) => world.complete(promise, 60_000, "a step");
+  await run(cluster.member(1).node.queue("q").create({ topics: ["bound"] }));
+  await world.run(1_000);
+  const publish = (number: number, topic: string) =>
+    cluster.member(number).node.call("muster.publish", { events: [{ topic, body: 1 }] });
+  return { cluster, world, run, publish };
+}
+
+Deno.test("without a quorum only bound topics fail, also on a member that has just started", async () => {
+  const { cluster, world, run, publish } = await boundCluster();
+  const check = async (number: number) => {
+    await run(publish(number, "free"));
+    const { code, details } = await run(failureOf(publish(number, "bound")));
+    assertEquals([code, details?.["outcome"]], ["NO_QUORUM", undefined]);
+    const startedAt = world.now;
+    for (let count = 0; count < 20; count++) await run(publish(number, "free"));
+    assertLess(world.now - startedAt, 50);
+  };
+  await cluster.start(4);
+  for (const number of [1, 2]) cluster.member(number).process.kill();
+  await world.run(25_000);
+  await check(4);
+  await check(3);
+  cluster.member(3).process.kill();
+  await cluster.start(3);
+  await check(3);
+});
+
+Deno.test("a binding that was added just before an outage counts", async () => {
+  const { cluster, world, run, publish } = await boundCluster();
+  await run(publish(3, "late"));
+  await run(cluster.member(1).node.queue("late").create({ topics: ["late"] }));
+  for (const number of [1, 2]) cluster.member(number).process.kill();
+  assertMatch((await run(failureOf(publish(3, "late")))).code, /NO_QUORUM|TIMEOUT|UNREACHABLE/);
+  await world.run(10_000);
+  await run(publish(3, "free"));
+});
+
+Deno.test("a member that leaves has stored each event that it confirmed", async () => {
+  const { cluster, run, publish } = await boundCluster();
+  await run(publish(3, "bound"));
+  const published = Promise.allSettled(Array.from({ length: 50 }, () => publish(3, "bound")));
+  await cluster.leave(3);
+  const confirmed = (await run(published)).filter(({ status }) => status === "fulfilled");
+  const { counts } = await run(cluster.member(1).node.queue("q").show());
+  assertEquals(counts.ready, 1 + confirmed.length);
 });

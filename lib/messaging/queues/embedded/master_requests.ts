@@ -5,7 +5,6 @@ import {
   DEFAULT_QUEUE_OPTIONS,
   JOB_BATCH_BYTES,
   type JobInfo,
-  MAX_QUEUES,
   type QueueCaller,
   type QueueInfo,
   type QueueReply,
@@ -241,12 +240,7 @@ async function publish(
     await term.confirm();
     queues = catalog.boundTo(topics);
   }
-  if (events.length === 0) {
-    const bound = new Set(
-      catalog.queues.values().flatMap(({ record }) => record.options.topics ?? []),
-    );
-    return { jobs: 0, topics: bound.size > MAX_QUEUES ? [">"] : [...bound] };
-  }
+  if (events.length === 0) return { jobs: 0, topics: catalog.boundPatterns() };
   if (queues.every(({ length }) => length === 0)) return { jobs: 0 };
   const { jobs } = logJobs(events.map((body) => ({ body })), caller);
   const growth = { jobs: 0, bytes: 0 };

@@ -106,9 +106,9 @@ export class PostgresQueues implements ExternalEngine {
 
   /** Connects ahead of the first request, once the cluster is known not to be held. */
   connect(): void {
-    const { node, hold } = this.#context;
+    const { node, hold, learnBindings } = this.#context;
     void hold.whenOver(this.#stopped.signal, () => {
-      this.#database.connect().catch(({ code, message }: ClusterError) => {
+      this.#database.connect().then(learnBindings, ({ code, message }: ClusterError) => {
         if (node.phase === "member") node.events.emit({ event: "warning", code, message });
       });
     });

@@ -5,6 +5,7 @@ import {
   type EnqueuedJob,
   MAX_DELAY_MS,
   MAX_JOBS,
+  MAX_QUEUES,
   PUBLISHED_JOBS,
   REQUEST_WINDOW_MS,
   type ScheduleInfo,
@@ -212,6 +213,14 @@ export class Catalog implements QueueContext {
       this.requests.add(request, next, now + REQUEST_WINDOW_MS, now);
     }
     return commit();
+  }
+
+  /** Patterns that cover all bindings. */
+  boundPatterns(): string[] {
+    const bound = new Set(
+      this.queues.values().flatMap(({ record }) => record.options.topics ?? []),
+    );
+    return bound.size > MAX_QUEUES ? [">"] : [...bound];
   }
 
   /** For each topic, the names of the queues that are bound to it. */
