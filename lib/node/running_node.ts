@@ -252,8 +252,8 @@ export class RunningNode implements Node {
     return this.parts.rpc.registry.middleware.use(middleware);
   }
 
-  publish(topic: string, body?: unknown, options?: PublishOptions): void {
-    this.parts.pubsub.client.publish(topic, body, options);
+  publish(topic: string, body?: unknown, options?: PublishOptions): Promise<void> {
+    return this.parts.pubsub.client.publish(topic, body, options);
   }
 
   publishAndWait(topic: string, body?: unknown, options?: PublishOptions): Promise<void> {
@@ -272,7 +272,7 @@ export class RunningNode implements Node {
     return this.parts.pubsub.client.subscribe(pattern, handler, options);
   }
 
-  notify(client: string | undefined, body?: unknown): boolean {
+  notify(client: string | undefined, body?: unknown): false | Promise<true> {
     return this.parts.pubsub.client.notify(client, body);
   }
 

@@ -5818,7 +5818,7 @@ class Client:
     ) -> None:
         """Publishes an event. A subscriber that is too far behind loses it.
 
-        With `wait`, returns only when bound queues have stored it and subscribers have room.
+        Returns when bound queues have stored it, and with `wait` when subscribers have room.
         """
         self.call("muster.publish", publication(topic, body, wait), timeout)
 

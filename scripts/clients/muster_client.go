@@ -4809,13 +4809,14 @@ type Subscription struct {
 	events  []TopicEvent
 }
 
-// Publish returns once a member has the event. A subscriber that is too far behind loses it.
+// Publish returns once a member has the event, and bound queues have stored it. A subscriber that
+// is too far behind loses it.
 func (c *Client) Publish(ctx context.Context, topic string, body any) error {
 	_, err := c.Call(ctx, publishService, publication(topic, body, false))
 	return err
 }
 
-// PublishAndWait also waits until bound queues have stored the event and subscribers have room.
+// PublishAndWait also waits until subscribers have room.
 func (c *Client) PublishAndWait(ctx context.Context, topic string, body any) error {
 	_, err := c.Call(ctx, publishService, publication(topic, body, true))
 	return err

@@ -6,6 +6,7 @@ import { CLIENT_CASES, FAILOVER_CASES } from "./client_cases.ts";
 import { CONNECTION_CASES, FROZEN_HOLDER_CASES } from "./connection_cases.ts";
 import { ClientProgram } from "../support/clients/client_program.ts";
 import type { Language } from "../support/clients/language.ts";
+import { EVENT_CASES } from "./event_cases.ts";
 import { LIBRARY_CASES } from "./library_cases.ts";
 import { QUEUE_CASES } from "./queue_cases.ts";
 import { NEEDS, WORKER_CASES } from "./worker_cases.ts";
@@ -64,6 +65,7 @@ export const ALL_CASES: typeof LIBRARY_CASES = {
   ...LIBRARY_CASES,
   ...CONNECTION_CASES,
   ...FROZEN_HOLDER_CASES,
+  ...EVENT_CASES,
   ...QUEUE_CASES,
   ...WORKFLOW_CASES,
 };

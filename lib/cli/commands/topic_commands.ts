@@ -1,5 +1,11 @@
 import { FailoverClient } from "../../messaging/client/mod.ts";
-import { ClusterError, FRAME_BYTES, messageOf } from "../../base/core/mod.ts";
+import {
+  ClusterError,
+  FRAME_BYTES,
+  isInDoubt,
+  messageOf,
+  OUTCOME_UNKNOWN,
+} from "../../base/core/mod.ts";
 import { EventClient, lossText, remoteEvents } from "../../messaging/pubsub/client/mod.ts";
 import { checkName, EVENT_BATCH_BYTES } from "../../messaging/pubsub/fanout/mod.ts";
 import { membersOf, withClient } from "../access/with_client.ts";
@@ -25,7 +31,7 @@ export const publishCommand: Command = {
   summary: "publish an event on a topic",
   usage: ["publish TOPIC [JSON]", "publish TOPIC --lines"],
   flags: [
-    { name: "wait", summary: "wait until bound queues have stored it and subscribers have room" },
+    { name: "wait", summary: "also wait until subscribers have room" },
     { name: "lines", summary: "publish each JSON line of stdin" },
     CLUSTER_FLAG,
     { ...JSON_FLAG, summary: "print the number of events, deliveries and jobs" },
@@ -33,7 +39,7 @@ export const publishCommand: Command = {
   ],
   details: "A topic is up to 16 tokens separated by dots. The default body is null, and a dash " +
     "reads it from stdin. Only current subscribers get an event, at most once. To keep events, " +
-    "bind a queue to the topic and use --wait.",
+    "bind a queue to the topic: the command succeeds only if every such queue has its job.",
   examples: [
     [`muster publish orders.new '{"id":17}'`, "to all current subscribers"],
     ["muster publish orders.new --lines --wait < orders.jsonl", "no faster than they read"],
@@ -49,23 +55,30 @@ export const publishCommand: Command = {
     const options = { timeoutMs: timeoutOf(args) };
     const totals = { events: 0, deliveries: 0, jobs: 0 };
     await withClient(args, context, async ({ client }) => {
-      const { send, open } = remoteEvents(context.ports(), client);
+      const remote = remoteEvents(context.ports(), client);
       const events = new EventClient({
-        open,
+        ...remote,
         async send(publication) {
-          const { deliveries = 0, jobs = 0 } = await send(publication) as Partial<typeof totals>;
+          const { deliveries = 0, jobs = 0 } = await remote.send(publication) as Partial<
+            typeof totals
+          >;
           totals.events += publication.events.length;
           totals.deliveries += deliveries;
           totals.jobs += jobs;
         },
       }, () => events.stop());
-      const publish = (value: unknown): Promise<void> | void =>
-        events[args.isOn("wait") ? "publishAndWait" : "publish"](topic, value, options);
-      try {
-        await (args.isOn("lines") ? publishLines(context, events, publish) : publish(body));
-      } finally {
-        await events.flush();
-      }
+      const isWaiting = args.isOn("wait");
+      const publish = (value: unknown): Promise<void> =>
+        events[isWaiting ? "publishAndWait" : "publish"](topic, value, options);
+      if (!args.isOn("lines")) return await publish(body).catch(explainRepeat);
+      let count = 0;
+      const publishLine = (value: unknown): Promise<void> | undefined => {
+        const published = publish(value);
+        count++;
+        return isWaiting ? published : undefined;
+      };
+      const flush = () => events.flush().catch((error) => explainLoss(error, count));
+      await publishLines(context, flush, publishLine).finally(flush);
     }, {});
     const { jobs: _, ...unstored } = totals;
     if (args.isOn("json")) context.output.out(jsonLine(args.isOn("wait") ? totals : unstored));
@@ -73,9 +86,27 @@ export const publishCommand: Command = {
   },
 };
 
+/** Says so if the queues have certainly refused an event. */
+function explainRepeat(thrown: unknown): never {
+  const deliveries = thrown instanceof ClusterError ? thrown.details?.["deliveries"] : undefined;
+  if (deliveries === undefined || isInDoubt(thrown)) throw thrown;
+  const error = thrown as ClusterError;
+  const twice = deliveries === 0 ? "" : ", though subscribers will get it twice";
+  const message = `${error.message}. No queue has the event: it is safe to publish again${twice}`;
+  throw ClusterError.from({ ...error.toJSON(), message });
+}
+
+/** Says how many of `count` events have failed. Repeating all is safe only if all have. */
+function explainLoss(error: ClusterError, count: number): never {
+  const lost = error.details?.["lost"];
+  const details = { ...error.details, ...lost !== count && OUTCOME_UNKNOWN.details };
+  const message = `${lost} of the first ${count} events failed: ${error.message}`;
+  throw ClusterError.from({ ...error.toJSON(), message, details });
+}
+
 async function publishLines(
   context: CommandContext,
-  events: EventClient,
+  flush: () => Promise<void>,
   publish: (body: unknown) => Promise<void> | void,
 ): Promise<void> {
   const { bytes } = await context.openInput("-");
@@ -93,7 +124,7 @@ async function publishLines(
     }
     if ((unflushed += text.length) < EVENT_BATCH_BYTES) continue;
     unflushed = 0;
-    await events.flush();
+    await flush();
   }
 }
 

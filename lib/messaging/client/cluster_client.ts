@@ -317,8 +317,8 @@ class MemberlessClient implements ClusterClient {
     return this.#middleware.use(middleware);
   }
 
-  publish(topic: string, body?: unknown, options?: PublishOptions): void {
-    this.#events.publish(topic, body, options);
+  publish(topic: string, body?: unknown, options?: PublishOptions): Promise<void> {
+    return this.#events.publish(topic, body, options);
   }
 
   publishAndWait(topic: string, body?: unknown, options?: PublishOptions): Promise<void> {
@@ -337,7 +337,7 @@ class MemberlessClient implements ClusterClient {
     return this.#events.subscribe(pattern, handler, options);
   }
 
-  notify(client: string | undefined, body?: unknown): boolean {
+  notify(client: string | undefined, body?: unknown): false | Promise<true> {
     return this.#events.notify(client, body);
   }
 

@@ -268,11 +268,11 @@ export interface TypedAccess<C extends Definition> extends TypedStreamer<C> {
   ): AsyncIterable<QueryAnswer<ReplyOf<C["services"][Name]>>>;
   /** A handle for a queue. */
   queue<Name extends keyof C["queues"] & string>(name: Name): TypedQueue<C, Name>;
-  /** Publishes an event without waiting, also not for an asynchronous validator. */
+  /** Publishes an event. It does not wait for an asynchronous validator. */
   publish<Topic extends TopicsOf<keyof C["topics"]> & string>(
     topic: Topic,
     ...rest: EventArguments<C, Topic, PublishOptions>
-  ): void;
+  ): Promise<void>;
   /** Publishes an event, and waits until bound queues have stored it. */
   publishAndWait<Topic extends TopicsOf<keyof C["topics"]> & string>(
     topic: Topic,

@@ -38,9 +38,9 @@ export function typedEvents(
   events: EventAccess,
 ): Record<"publish" | "publishAndWait" | "subscribe", unknown> {
   return {
-    publish(topic: string, body?: unknown, options?: PublishOptions): void {
+    publish(topic: string, body?: unknown, options?: PublishOptions): Promise<void> {
       checkNow(schemaOf(contract, topic), body, eventOn(topic));
-      events.publish(topic, body, options);
+      return events.publish(topic, body, options);
     },
     publishAndWait: async (topic: string, body?: unknown, options?: PublishOptions) =>
       await andThen(

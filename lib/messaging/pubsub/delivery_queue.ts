@@ -11,6 +11,8 @@ import type { Receipt } from "./messages.ts";
 interface Waiting {
   readonly text: string;
   readonly done: (outcome: Receipt | ClusterError) => void;
+  /** Set if somebody waits for its end. */
+  ended?: PromiseWithResolvers<void>;
 }
 
 /** Deliveries to one member, in order. Few are in flight, so that calls do not wait behind them. */
@@ -22,11 +24,18 @@ export class DeliveryQueue implements EventHolder {
   #limit = BACKLOG_CHARACTERS;
   #inFlight = 0;
   #emptied: PromiseWithResolvers<void> | undefined;
+  /** The newest delivery, until it has ended. */
+  #last: Waiting | undefined;
 
   /** `send` makes the call. Nothing is ever sent twice. */
   constructor(budget: EventBudget, send: (text: string) => Promise<Receipt>) {
     this.#budget = budget;
     this.#send = send;
+  }
+
+  /** Whether `delivered` has to wait. */
+  get isBusy(): boolean {
+    return this.#last !== undefined;
   }
 
   /** Whether more may be added. Awaited events have a reserve, as in a subscriber's backlog. */
@@ -36,7 +45,7 @@ export class DeliveryQueue implements EventHolder {
 
   /** Queues the JSON of a delivery. */
   add(text: string, done: (outcome: Receipt | ClusterError) => void): void {
-    this.#waiting.push({ text, done });
+    this.#waiting.push(this.#last = { text, done });
     this.#grow(text.length);
     this.#pump();
   }
@@ -50,15 +59,26 @@ export class DeliveryQueue implements EventHolder {
       if (seen < level) this.#waiting.push(waiting);
       else {
         this.#grow(-waiting.text.length);
-        waiting.done(error);
+        this.#end(waiting, error);
       }
       seen += waiting.text.length;
     }
   }
 
+  /** Resolves when the deliveries so far have arrived or failed. Later ones do not delay it. */
+  async delivered(): Promise<void> {
+    if (this.#last !== undefined) await (this.#last.ended ??= Promise.withResolvers()).promise;
+  }
+
   /** Resolves when nothing is left. */
   async emptied(): Promise<void> {
     if (this.#inFlight > 0) await (this.#emptied ??= Promise.withResolvers()).promise;
+  }
+
+  #end(waiting: Waiting, outcome: Receipt | ClusterError): void {
+    if (this.#last === waiting) this.#last = undefined;
+    waiting.ended?.resolve();
+    waiting.done(outcome);
   }
 
   #grow(characters: number): void {
@@ -80,9 +100,10 @@ export class DeliveryQueue implements EventHolder {
     }
   }
 
-  async #deliver({ text, done }: Waiting): Promise<void> {
+  async #deliver(waiting: Waiting): Promise<void> {
+    const { text } = waiting;
     this.#inFlight += text.length;
-    done(await this.#send(text).catch(ClusterError.from));
+    this.#end(waiting, await this.#send(text).catch(ClusterError.from));
     this.#inFlight -= text.length;
     this.#pump();
     if (this.#inFlight > 0) return;

@@ -124,6 +124,16 @@ export class Mesh implements MeshContext, Receiver {
     done?.(receipt);
   }
 
+  /** Resolves when the events so far have left this node. It waits at most `SYNC_MS`. */
+  async delivered(): Promise<void> {
+    const busy = this.#members.values().filter(({ queue }) => queue.isBusy).toArray();
+    if (busy.length === 0) return;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const timer = this.node.ports.clock.setTimer(SYNC_MS, resolve);
+    await Promise.race([promise, Promise.all(busy.map(({ queue }) => queue.delivered()))]);
+    timer.cancel();
+  }
+
   /** Resolves when no event waits for another member. */
   async emptied(): Promise<void> {
     await Promise.all(this.#members.values().map(({ queue }) => queue.emptied()));

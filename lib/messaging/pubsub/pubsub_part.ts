@@ -97,6 +97,8 @@ export class PubSub implements Part {
     this.#store = store;
     this.#membership = membership;
     this.client = new EventClient({
+      clock: node.ports.clock,
+      handedOver: () => this.#mesh?.delivered(),
       send: (publication) => yielder.take(() => this.#publish(publication)),
       open: async (request, signal) => ({
         ...localFeed(
@@ -326,7 +328,7 @@ export class PubSub implements Part {
   }
 }
 
-/** Adds to a queue's error that subscribers have the events, which a repeat would give them twice. */
+/** Adds to a queue's error that subscribers have the events, and a repeat would duplicate them. */
 function failStoring(thrown: unknown, deliveries: number): never {
   const error = ClusterError.from(thrown);
   throw ClusterError.from({ ...error.toJSON(), details: { ...error.details, deliveries } });

@@ -72,9 +72,9 @@ export class BoundTopics {
     this.#sources = sources;
   }
 
-  /** Whether no queue is known to be bound. */
-  get isEmpty(): boolean {
-    return this.#patterns.size === 0;
+  /** Whether a queue is known to be bound. */
+  get hasAny(): boolean {
+    return this.#patterns.size > 0;
   }
 
   /** What events are waiting for just now. */
@@ -82,10 +82,14 @@ export class BoundTopics {
     return this.#learning;
   }
 
-  /** Whether a queue may be bound to a topic. Await `learning` first. */
-  includes(topic: string): boolean {
-    if (!this.#isKnown) return !topic.startsWith(CLIENT_PREFIX);
-    return !this.isEmpty && this.#index.match(topic).length > 0;
+  /** The positions of the events that a queue may be bound to. Await `learning` first. */
+  positionsIn(events: readonly { topic: string }[]): number[] {
+    if (this.#isKnown && !this.hasAny) return [];
+    const isBound = (topic: string): boolean =>
+      this.#isKnown ? this.#index.match(topic).length > 0 : !topic.startsWith(CLIENT_PREFIX);
+    const positions: number[] = [];
+    events.forEach(({ topic }, position) => isBound(topic) && positions.push(position));
+    return positions;
   }
 
   /** Resolves when the reachable members know that the bindings have changed. */

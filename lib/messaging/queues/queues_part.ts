@@ -219,7 +219,7 @@ export class Queues implements Part, QueueEngine {
 
   /** Nothing waits for this: a member that misses it only asks the engine needlessly. */
   #announceUnbinding(): void {
-    if (!this.#boundTopics.isEmpty) void this.#boundTopics.announce([]);
+    if (this.#boundTopics.hasAny) void this.#boundTopics.announce([]);
   }
 
   #replicatedTopics(): string[] | undefined {

@@ -91,14 +91,12 @@ export class TopicBindings implements EventStore {
   }
 
   #enqueue(publication: Publication, giveUpAt: Millis): Promise<void> | undefined {
-    const entries: Entry[] = [];
-    let bytes = 0;
-    publication.events.forEach((event, position) => {
-      if (!this.#bound.includes(event.topic)) return;
-      entries.push({ event, position, failure: this.#notTried });
-      bytes += event.bytes;
-    });
+    const { events } = publication;
+    const entries = this.#bound.positionsIn(events).map((position): Entry => (
+      { event: events[position] as EncodedEvent, position, failure: this.#notTried }
+    ));
     if (entries.length === 0) return undefined;
+    const bytes = entries.reduce((sum, { event }) => sum + event.bytes, 0);
     const { clock } = this.#node.ports;
     const { promise, resolve: end } = Promise.withResolvers<void>();
     const timer = clock.setTimer(Math.max(1, giveUpAt - clock.now()), end);
@@ -112,7 +110,7 @@ export class TopicBindings implements EventStore {
       timer.cancel();
       const failed = entries.filter(({ failure }) => failure !== undefined);
       this.lost += failed.length;
-      if (failed.length > 0) throw unstored(failed, publication.events.length);
+      if (failed.length > 0) throw unstored(failed, events.length);
     });
   }
 

@@ -50,7 +50,7 @@ int muster_serve(const muster_service *services, size_t count);
 cJSON *muster_invoke(muster_call *call, const char *service, const cJSON *body, int timeout_ms,
                      muster_error **error);
 
-/* Publishes an event. With `wait`, it returns only when bound queues have stored the event and its
+/* Publishes an event. It returns when bound queues have stored it, and with `wait` when its
  * subscribers have room. Borrows `body`. Returns NULL, or an error that the caller frees. */
 muster_error *muster_publish(muster_call *call, const char *topic, const cJSON *body, bool wait);
 

@@ -92,6 +92,17 @@ static cJSON *use_in_child(muster_client *client, int attempts) {
     return is_hung && attempts > 1 ? use_in_child(client, attempts - 1) : cJSON_CreateNumber(status);
 }
 
+static cJSON *publish_and_exit(muster_client *client, const char *topic, int count,
+                               muster_error **error) {
+    for (int number = 0; number < count && !*error; number++) {
+        cJSON *body = cJSON_CreateNumber(number);
+        cJSON_Delete(muster_post(client, topic, body, false, NULL, error));
+        cJSON_Delete(body);
+    }
+    if (!*error) _exit(EXIT_SUCCESS);
+    return NULL;
+}
+
 static cJSON *perform(muster_client *client, muster_call *served, const cJSON *request,
                       muster_error **error) {
     const char *what = FIELD(request, "do")->valuestring;
@@ -129,6 +140,8 @@ static cJSON *perform(muster_client *client, muster_call *served, const cJSON *r
     if (IS("job")) return cJSON_Duplicate(muster_job_message(OBJECT(0)), true);
     if (IS("is-cancelled")) return cJSON_CreateBool(muster_job_cancelled(OBJECT(0)));
     if (IS("post")) return muster_post(client, TEXT(0), AT(1), true, &options, error);
+    if (IS("publish")) return muster_post(client, TEXT(0), AT(1), false, &options, error);
+    if (IS("publish-and-exit")) return publish_and_exit(client, TEXT(0), INTEGER(1), error);
     if (IS("subscribe")) return handle_of(muster_subscribe(client, TEXT(0), TEXT(1), error));
     if (IS("next")) return muster_next_event(OBJECT(0), INTEGER(1), error);
     if (IS("subscribe-service")) {

@@ -71,6 +71,11 @@ const operations = {
   },
   unlock: (name) => held.get(name).release(),
   unsendable: (kind) => kv.put("unsendable", kind === "nan" ? NaN : 2n ** 64n),
+  publish: (topic, body) => cluster.publish(topic, body),
+  async "publish-and-exit"(topic, count) {
+    for (let number = 0; number < count; number++) await cluster.publish(topic, number);
+    process.exit(0);
+  },
   close: () => cluster.close(),
 };
 

@@ -1,6 +1,8 @@
 """The Python driver of library_cases.ts."""
 
+import asyncio
 import json
+import os
 import sys
 import threading
 from itertools import islice
@@ -42,6 +44,20 @@ def lock(name, ttl_ms, wait_ms=None):
     return {"token": held.token, "lease": held.lease.id}
 
 
+def publish_and_exit(topic, count):
+    """Publishes the first half with the blocking client, and the rest with asyncio."""
+
+    async def publish_rest():
+        async with muster.AsyncClient(*sys.argv[1:]) as other:
+            for number in range(count // 2, count):
+                await other.publish(topic, number)
+            os._exit(0)
+
+    for number in range(count // 2):
+        client.publish(topic, number)
+    asyncio.run(publish_rest())
+
+
 OPERATIONS = {
     **queue_operations(client),
     "call": client.call,
@@ -61,6 +77,8 @@ OPERATIONS = {
     "freeze": lambda name: is_set_after_freeze(locks[name].lost),
     "unlock": lambda name: locks[name].release(),
     "unsendable": lambda kind: kv.put("unsendable", {"nan": float("nan"), "huge": 2**53 + 1}[kind]),
+    "publish": client.publish,
+    "publish-and-exit": publish_and_exit,
     "close": client.close,
 }
 

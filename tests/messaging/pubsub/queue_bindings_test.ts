@@ -119,3 +119,48 @@ Deno.test("a member that leaves has stored each event that it confirmed", async 
   const { counts } = await run(cluster.member(1).node.queue("q").show());
   assertEquals(counts.ready, 1 + confirmed.length);
 });
+
+Deno.test("each event of a request has its own outcome, and only ignored ones fail a flush", async () => {
+  const { cluster, run } = await boundCluster();
+  const { node } = cluster.member(2);
+  await run(node.queue("small").create({ topics: ["small"], maxJobs: 1 }));
+  const outcomes = ["small", "free", "small", "bound"].map((topic) =>
+    node.publish(topic).then(() => "ok", ({ code, details }) => `${code} ${details.outcome}`)
+  );
+  assertEquals(await run(Promise.all(outcomes)), ["ok", "ok", "QUEUE_FULL undefined", "ok"]);
+  await run(node.flush());
+  for (const topic of ["small", "free", "small"]) node.publish(topic);
+  const { code, details } = await run(failureOf(node.flush()));
+  assertEquals([code, details?.["lost"]], ["QUEUE_FULL", 2]);
+});
+
+Deno.test("an event that waits for a quorum does not hold up other topics", async () => {
+  const { cluster, world, run } = await boundCluster();
+  const { node } = cluster.member(3);
+  for (const number of [1, 2]) cluster.member(number).process.kill();
+  await world.run(25_000);
+  const refused = failureOf(node.publish("bound"));
+  await world.run(10);
+  await world.complete(node.publish("free"), 200, "a free topic");
+  assertEquals((await run(refused)).code, "NO_QUORUM");
+});
+
+Deno.test("an awaited publish survives the exit of the node that made it", async () => {
+  const { cluster, world, run } = await boundCluster();
+  const heard: unknown[] = [];
+  await run(cluster.member(1).node.subscribe("parting", (body) => heard.push(body)));
+  const { node, process } = cluster.member(3);
+  const published = Array.from({ length: 50 }, () => node.publish("parting", "x".repeat(50_000)));
+  await run(Promise.all(published).then(() => process.kill()));
+  await world.run(1_000);
+  assertEquals(heard.length, 50);
+});
+
+Deno.test("the command says whether a failed publish is safe to repeat", async () => {
+  const cluster = await SimulatedCluster.of("secured");
+  await cluster.ok(1, "queue", "create", "q", "--topics", "bound");
+  await cluster.stop(1, 2, 3);
+  await cluster.boot(3);
+  await cluster.ok(3, "publish", "free");
+  assertMatch((await cluster.ask(3, "publish", "bound")).err, /no master.*safe to publish again/);
+});

@@ -638,6 +638,16 @@ export const WORKFLOW_CASES: Record<string, (create: Create) => Promise<void>> =
     assert(await startOf(fourth) - await startOf(third) >= 50);
   },
 
+  async "an awaited log line is stored"(create) {
+    const q = await create();
+    await using worker = working(q, async (job) => {
+      await job.log("last words");
+      return JSON.stringify(await worker.queue.timeline(job.id)).includes("last words");
+    });
+    const { queue } = worker;
+    assertEquals(await queue.result((await queue.put(null)).id), true);
+  },
+
   async "a workflow with children, a signal and a sleep finishes in one slot"(create) {
     const q = await create();
     const ran: string[] = [];

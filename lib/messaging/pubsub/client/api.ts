@@ -5,7 +5,7 @@ import type { TopicEvent } from "../fanout/mod.ts";
 export interface PublishOptions {
   /** The W3C trace context that the event belongs to. */
   traceparent?: string | undefined;
-  /** The timeout of `publishAndWait` in milliseconds. Default: 5,000. */
+  /** The timeout in milliseconds. Default: 5,000. */
   timeoutMs?: Millis | undefined;
 }
 
@@ -42,11 +42,14 @@ export interface Subscription<Body = Json>
 /** Publish and subscribe: at most once, and in order for each publisher. */
 export interface EventAccess {
   /**
-   * Publishes an event without waiting. A subscriber that is too far behind loses it.
+   * Publishes an event. A subscriber that is too far behind loses it.
    *
-   * @throws {ClusterError} `BAD_REQUEST`, `TOO_LARGE`, or `OVERLOADED` if too much is unsent.
+   * @returns a promise that resolves when the event survives this process's exit, and every queue
+   * bound to its topic has its job. It rejects with `FORBIDDEN`, `QUEUE_FULL`, `NO_QUORUM` or
+   * `TIMEOUT`, for example. If nobody waits for it, a failure is logged and left to `flush`.
+   * @throws {ClusterError} at once: `BAD_REQUEST`, `TOO_LARGE`, or `OVERLOADED`.
    */
-  publish(topic: string, body?: unknown, options?: PublishOptions): void;
+  publish(topic: string, body?: unknown, options?: PublishOptions): Promise<void>;
   /**
    * Publishes an event, and waits until the queues bound to its topic have stored it and its
    * subscribers have room for more. It needs a master. After a failure, subscribers may have it.
@@ -55,9 +58,10 @@ export interface EventAccess {
    */
   publishAndWait(topic: string, body?: unknown, options?: PublishOptions): Promise<void>;
   /**
-   * Waits until a member has accepted everything published so far.
+   * Waits for every `publish` so far.
    *
-   * @throws {ClusterError} the first failure since the last flush; `details.lost` counts events.
+   * @throws {ClusterError} the first failure since the last flush that nobody waited for;
+   * `details.lost` counts such events.
    */
   flush(): Promise<void>;
   /**
@@ -75,7 +79,8 @@ export interface EventAccess {
    * Sends a value to the client that made a call, as `publish` would.
    *
    * @param client the call's `context.client`.
-   * @returns `false` if the caller did not ask for notifications.
+   * @returns `false` if the caller did not ask for notifications, and otherwise a promise like
+   * that of `publish`.
    */
-  notify(client: string | undefined, body?: unknown): boolean;
+  notify(client: string | undefined, body?: unknown): false | Promise<true>;
 }

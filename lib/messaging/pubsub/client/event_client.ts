@@ -15,16 +15,15 @@ import type {
   Subscription,
   TopicHandler,
 } from "./api.ts";
-import { Publisher, type SendEvents } from "./publisher.ts";
+import { LazyPromise } from "./lazy_promise.ts";
+import { type EventSender, Publisher } from "./publisher.ts";
 import { type Feed, FeedReader, type Warn } from "./subscription.ts";
 
 /** The body of a subscribe request: a pattern, or the id of a client's inbox. */
 export type FeedRequest = { pattern: string; group?: string | undefined } | { inbox: string };
 
 /** How a program reaches a member, which may be its own node. */
-export interface EventTransport {
-  /** Publishes. */
-  readonly send: SendEvents;
+export interface EventTransport extends EventSender {
   /** Subscribes until `signal` is aborted. The clock bounds the wait for a handler after that. */
   open(request: FeedRequest, signal: AbortSignal): Promise<Feed & { readonly clock: Clock }>;
   /** Wraps each handler, for tracing. */
@@ -46,7 +45,7 @@ export class EventClient implements EventAccess {
     this.#transport = transport;
     this.#warn = warn;
     this.#publisher = new Publisher(
-      transport.send,
+      transport,
       ({ code, message }) => warn(code, `Publishing failed: ${message}`),
     );
   }
@@ -56,27 +55,26 @@ export class EventClient implements EventAccess {
     return this.#publisher.isIdle;
   }
 
-  publish(topic: string, body?: unknown, options?: PublishOptions): void {
+  publish(topic: string, body?: unknown, options?: PublishOptions): Promise<void> {
     this.#checkOpen();
-    void this.#publisher.add(topic, body, false, options);
+    return this.#publisher.add(topic, body, options);
   }
 
   async publishAndWait(topic: string, body?: unknown, options?: PublishOptions): Promise<void> {
     this.#checkOpen();
-    await this.#publisher.add(topic, body, true, options);
+    await this.#publisher.addAwaited(topic, body, options);
   }
 
   flush(): Promise<void> {
     return this.#publisher.flush();
   }
 
-  notify(client: string | undefined, body?: unknown): boolean {
+  notify(client: string | undefined, body?: unknown): false | Promise<true> {
     if (client === undefined) return false;
     if (typeof client !== "string" || !client.startsWith(CLIENT_PREFIX)) {
       throw new TypeError("Invalid client: expected the context.client of a call");
     }
-    this.publish(client, body);
-    return true;
+    return new LazyPromise(notified, this.publish(client, body));
   }
 
   async subscribe<Body = Json>(
@@ -145,6 +143,11 @@ export class EventClient implements EventAccess {
   #checkOpen(): void {
     if (this.#isClosed) throw new ClusterError("SHUTTING_DOWN", "This node or client is closed");
   }
+}
+
+async function notified(published: Promise<void>): Promise<true> {
+  await published;
+  return true;
 }
 
 /** Describes a loss, as the end of a sentence. */

@@ -24,6 +24,7 @@ export function remoteEvents(
   client: MemberCaller,
 ): EventTransport {
   return {
+    clock,
     send({ events, isAwaited, timeoutMs, traceparent }) {
       const text = `{"wait":${isAwaited},"events":${Batch.of(events).text}}`;
       const body = new EncodedJson(text) as unknown as Json;

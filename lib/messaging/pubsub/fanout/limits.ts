@@ -36,6 +36,8 @@ export const TOKEN_PERCENT = 25;
 export const SYNC_MS = 2_000;
 /** Milliseconds before a failed exchange is first repeated: gossip takes about as long. */
 export const RESYNC_MS = 50;
+/** Milliseconds that events wait behind a request that queues hold up: longer than most commits. */
+export const HELD_UP_MS = 100;
 /** Milliseconds before losses are reported to a member: later events usually reveal them sooner. */
 export const LOSS_REPORT_MS = 250;
 /** Milliseconds between two warnings about one receiver: it may lose events all the time. */

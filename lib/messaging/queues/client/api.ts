@@ -212,8 +212,11 @@ export interface Job<Body = Json> extends Readonly<Omit<Delivery, "body" | "work
   waitFor<T = Json>(name: string, options?: WaitOptions): Promise<{ value: T } | null>;
   /** Enqueues up to 1,000 jobs once, waits until all have ended, and returns their outcomes. */
   children(name: string, jobs: readonly Sendable<ChildJob>[]): Promise<ChildOutcome[]>;
-  /** Adds a line to its log, which keeps the last 16 KiB. Does nothing while steps are replayed. */
-  log(message: string): void;
+  /**
+   * Adds a line to its log, which keeps the last 16 KiB. Does nothing while steps are replayed.
+   * The promise resolves once the line is stored, or its failure has gone to `onError`.
+   */
+  log(message: string): Promise<void>;
   /** Replaces the checkpoint, which later attempts receive. At most 64 KiB. */
   save(checkpoint: Sendable): Promise<void>;
   /** Reports progress, for `Queue.job` to show. At most 1 KiB. */

@@ -209,8 +209,8 @@ export class HeldJob implements Job {
     return this.#stepsOfRun.children(String(name), jobs as ChildJob[]);
   }
 
-  log(message: string): void {
-    this.#stepsOfRun.log(String(message));
+  log(message: string): Promise<void> {
+    return this.#stepsOfRun.log(String(message));
   }
 
   save(checkpoint: Json): Promise<void> {

@@ -154,9 +154,9 @@ export class JobSteps {
   }
 
   /** See `Job.log`. */
-  log(message: string): void {
+  log(message: string): Promise<void> {
     const isReplaying = this.#replaysUntil !== undefined && !this.#hasRunStep;
-    if (!isReplaying && !this.run.isClosed) this.#writer.log(message);
+    return isReplaying || this.run.isClosed ? Promise.resolve() : this.#writer.log(message);
   }
 
   /** The handler has ended, so the run no longer parks. */

@@ -45,6 +45,8 @@ interface Draft {
   bytes: number;
   logBytes: number;
   readonly sent: Promise<void>;
+  /** What its log lines share. It never rejects. */
+  logged?: Promise<void>;
 }
 
 /** Sends a delivery's writes one at a time, since the engine ignores one that was overtaken. */
@@ -103,14 +105,15 @@ export class JobWriter {
   }
 
   /** Adds a line to the job's log. Of those that wait, only as many as the log keeps are sent. */
-  log(message: string): void {
+  log(message: string): Promise<void> {
     const draft = this.#open();
     const line = message.slice(0, JOB_LOG_LINE_CHARACTERS);
-    if (draft.log.push(line) === 1) draft.sent.catch((error) => this.#holder.report(error));
+    draft.log.push(line);
     draft.logBytes += line.length + RECORD_OVERHEAD_BYTES;
     while (draft.logBytes > JOB_LOG_BYTES) {
       draft.logBytes -= (draft.log.shift() as string).length + RECORD_OVERHEAD_BYTES;
     }
+    return draft.logged ??= draft.sent.catch((error) => this.#holder.report(error));
   }
 
   /** Enqueues children, and returns the index of their record. Throws `Unstorable`. */

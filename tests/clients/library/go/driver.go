@@ -114,6 +114,16 @@ var operations = map[string]func(a arguments) (any, error){
 		values := muster.Fields{"nan": math.NaN(), "huge": int64(1<<53 + 1)}
 		return client.Put(ctx, "unsendable", values[a.text(0)])
 	},
+	"publish": func(a arguments) (any, error) { return nil, client.Publish(ctx, a.text(0), a[1]) },
+	"publish-and-exit": func(a arguments) (any, error) {
+		for number := int64(0); number < a.integer(1); number++ {
+			if err := client.Publish(ctx, a.text(0), number); err != nil {
+				return nil, err
+			}
+		}
+		os.Exit(0)
+		return nil, nil
+	},
 	"close": func(arguments) (any, error) { client.Close(); return nil, nil },
 }
 

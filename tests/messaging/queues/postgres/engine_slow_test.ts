@@ -238,8 +238,8 @@ Deno.test(needing(["postgres"], "queues on PostgreSQL"), async (t) => {
     await master.publishAndWait("unbound", 0);
     await master.publishAndWait("orders.paid", AWKWARD);
     assertEquals((await failureOf(master.publishAndWait("orders.paid", 2))).code, "QUEUE_FULL");
-    member.publish("orders.new", 3);
-    await until(async () => (await all.show()).counts.ready >= 2);
+    assertEquals((await failureOf(member.publish("orders.paid", 2))).code, "QUEUE_FULL");
+    await member.publish("orders.new", 3);
     assertEquals((await all.peek()).jobs.map(({ body }) => body), [
       { topic: "orders.paid", body: AWKWARD },
       { topic: "orders.new", body: 3 },
