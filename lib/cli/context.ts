@@ -5,6 +5,7 @@ import type {
   Millis,
   OpenSqlPool,
   Ports,
+  StateDirectory,
   Store,
 } from "../base/core/mod.ts";
 import type { HttpWorld } from "../console_api/mod.ts";
@@ -101,6 +102,8 @@ export interface CommandContext {
    * @throws {ClusterError} `NOT_PERMITTED` naming the missing permission, or `STORE_FAILED`.
    */
   openDataFolder(folder: string, wait?: FolderWait): Promise<Store>;
+  /** Creates the user's default data directory of that name; absent if nodes get none. */
+  makeStateDirectory?(name: string): Promise<StateDirectory>;
   /**
    * Creates a data directory atomically, with the contents that `fill` writes.
    *

@@ -80,6 +80,10 @@ export function systemContext(early?: EarlySignals): CommandContext {
       (await import("../base/io/databases/mod.ts")).openSqlPool(...args),
     postJson: async () => (await import("../base/io/http/mod.ts")).postJson,
     openDataFolder: async (folder, wait) => (await disk()).openDataFolder(folder, wait),
+    makeStateDirectory: async (name) =>
+      mayReadVariable("XDG_STATE_HOME")
+        ? (await disk()).makeStateDirectory(name, readVariable)
+        : { obstacle: "the node needs --allow-env, --allow-read and --allow-write to store it" },
     makeDataFolder: async (folder, fill) => (await disk()).makeDataFolder(folder, fill),
     replaceFile: async (...args) => (await disk()).replaceFile(...args),
     readFile: async (...args) => (await disk()).readFile(...args),

@@ -96,7 +96,7 @@ export class Lifecycle implements HostNode {
     this.options = completeOptions(plan, this.kept && parseAddress(this.kept.address).host);
     this.given = given;
     const { certified, insecure } = this.options;
-    const mayAdopt = () => this.phase === "joining" && !store.isDurable && !insecure;
+    const mayAdopt = () => this.phase === "joining" && this.kept === undefined && !insecure;
     this.ownUser = certified === undefined && ports.findPeerUser !== undefined
       ? new OwnUser(ports.findPeerUser, mayAdopt)
       : undefined;

@@ -217,7 +217,7 @@ export function compose(
     parts.connections,
     parts.peers,
     parts.listening,
-    ...supplies.runsCommands ? ownUserOnly(node) : [],
+    ...supplies.runsCommands || node.kept?.ownUser ? ownUserOnly(node) : [],
     parts.membership,
     // Before consensus, so that it records the leader from before this node takes part.
     parts.leader,

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import "../../tests/support/own_state.ts";
 import { comparedTable, compareWith } from "./against.ts";
 import { backupsTable, measureBackups } from "./backups.ts";
 import { bundleTable, measureBundle } from "./bundle.ts";

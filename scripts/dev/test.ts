@@ -8,6 +8,7 @@
  *
  * @module
  */
+import "../../tests/support/own_state.ts";
 import { bundleProgram } from "../package/bundle.ts";
 import { installedMain } from "../package/installed.ts";
 import { type BatchResult, runBatch } from "./test_batch.ts";

@@ -1,9 +1,11 @@
+import { rmSync } from "node:fs";
 import { assert } from "@std/assert";
 import CONFIG from "../../deno.json" with { type: "json" };
 import PACKAGE from "../../package.json" with { type: "json" };
 import { killProcess } from "../support/kill_process.ts";
 import { MAIN, SOURCE_MAIN } from "../support/main_module.ts";
 import type { Namespace } from "../support/namespace.ts";
+import { ownState } from "../support/own_state.ts";
 import { type Example, outputPattern } from "../support/manual_examples.ts";
 
 /** The root of the repository. */
@@ -65,6 +67,7 @@ export class Sandbox implements AsyncDisposable {
     this.#env = {
       PATH: `${directory}/.bin:${Deno.env.get("PATH")}`,
       XDG_CONFIG_HOME: `${directory}/.config`,
+      ...ownState(directory),
       XDG_CACHE_HOME: `${directory}/.cache`,
       // These would follow `XDG_CACHE_HOME`, and start empty on a network without a registry.
       DENO_DIR: Deno.env.get("DENO_DIR") ?? `${CACHES}/deno`,
@@ -122,12 +125,13 @@ export class Sandbox implements AsyncDisposable {
     }
   }
 
-  /** Stops the long-running commands gracefully, except for the first `kept`. */
+  /** Stops the long-running commands gracefully, except for the first `kept`, and drops their state. */
   async stopAllBut(kept: number): Promise<void> {
     for (const { child, done } of this.#background.splice(kept)) {
       child.kill("SIGTERM");
       await done;
     }
+    rmSync(this.#env["XDG_STATE_HOME"] as string, { recursive: true, force: true });
   }
 
   /** Starts a long-running command and waits until it prints the word `ready`. */

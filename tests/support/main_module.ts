@@ -1,3 +1,5 @@
+import "./own_state.ts";
+
 /** The program's entry point in the source tree. */
 export const SOURCE_MAIN: string = new URL("../../main.ts", import.meta.url).pathname;
 

@@ -21,7 +21,8 @@ const WAY_OUT = "use a secured cluster (--secure), or admit every user with --in
  *
  * Members obey each other, so either all of a cluster's members check or none does. A node that
  * runs commands checks from its start. Any other begins when it joins such a cluster, unless it has
- * stored state, which anybody may have written.
+ * stored state, which anybody may have written. A data directory records that its node checks, so
+ * that the next run checks from its start.
  */
 export class OwnUser implements UserCheck {
   /** A joining node has begun to check. Its earlier connections were not checked. */
@@ -62,7 +63,9 @@ export class OwnUser implements UserCheck {
     }
     const rule = "That cluster runs commands, so each member must admit only its own user";
     if (!this.#mayAdopt()) {
-      return refuse(`${rule}: start this node without --insecure, and with --deploys or no --data`);
+      return refuse(
+        `${rule}: start this node without --insecure, and with --deploys or an empty data directory`,
+      );
     }
     this.#find(ends, (user) => {
       if (typeof user === "object") return refuse(`${rule}, but this one cannot: ${user.failure}`);

@@ -13,6 +13,7 @@ import {
   tagsOf,
 } from "../arguments/flag_values.ts";
 import type { Flag, ParsedArguments } from "../arguments/flags.ts";
+import { chooseFolder } from "../startup/default_folder.ts";
 import { FATAL_EXIT_FLAG } from "../startup/fatal_error.ts";
 import { ISOLATION_FLAGS, isolationOf } from "../startup/isolation_flags.ts";
 import { PROXY_PORT_FLAGS, proxyPortOf, tcpHostOf } from "../startup/proxy_port_flags.ts";
@@ -77,9 +78,10 @@ export const NODE_FLAGS: readonly Flag[] = [
     value: "DIR",
     summary: "data directory: keeps the identity, log and state across restarts",
   },
+  { name: "in-memory", summary: "use no data directory: the state ends with the last node" },
   {
     name: "force-new-cluster",
-    summary: "recover from a permanently lost majority, using this node's --data",
+    summary: "recover from a permanently lost majority, using this node's data",
   },
   {
     name: "services",
@@ -139,11 +141,13 @@ export const nodeCommand: Command = {
     ["muster --myport 8003 --clusterip 127.0.0.1:8002", "or through any other member"],
     ["muster members", "list the members"],
   ],
-  details: "Before it creates a cluster, a node waits half a second for members of its previous " +
+  details: "Without --data, a node with a fixed port keeps its state in a directory for that " +
+    "port, on Linux under ~/.local/state/muster. " +
+    "Before it creates a cluster, a node waits half a second for members of its previous " +
     "cluster to connect, so a restarted first node rejoins them. SIGINT, SIGTERM and closing " +
     "the terminal shut a node down gracefully. A node without a terminal (nohup, a service) " +
-    "ignores SIGHUP. A voter with --data, in a set of three or more, keeps its vote while it is " +
-    "stopped.",
+    "ignores SIGHUP. A voter with a data directory, in a set of three or more, keeps its vote " +
+    "while it is stopped.",
   arguments: [0, 0],
   run: runNode,
 };
@@ -179,10 +183,11 @@ export function nodeOptionsOf(args: ParsedArguments): NodeOptions {
 async function runNode(args: ParsedArguments, context: CommandContext): Promise<ExitCode> {
   const options = nodeOptionsOf(args);
   const security = await securityOf(args, context);
-  const folder = args.text("data");
   // A secured node may listen anywhere; whether the data directory is secured is checked later.
-  const isOpen = security === undefined && folder === undefined;
-  checkOptions(isOpen ? options : { ...options, insecure: true });
+  checkOptions({ ...options, insecure: true });
+  const choice = await chooseFolder(args, options, context);
+  const { folder } = choice;
+  if (security === undefined && folder === undefined) checkOptions(options);
   if (options.forceNewCluster === true && folder === undefined) {
     throw new UsageError("--force-new-cluster needs --data DIR: the directory to recover from", {
       missing: "data",
@@ -199,7 +204,7 @@ async function runNode(args: ParsedArguments, context: CommandContext): Promise<
   more.push(...deploys, ...await httpParts(args, context));
   return await untilStopped(context, {
     options,
-    folder,
+    ...choice,
     security,
     engine,
     mode: choiceOf(args, "log", LOG_MODES) ?? "pretty",

@@ -118,7 +118,7 @@ const FLAG_OF: ReadonlyMap<string, string | undefined> = new Map(
 /** Node flags that do not apply to `serve`. */
 const NOT_OURS: ReadonlySet<string> = new Set([
   ...["makeMasterOnError", "expect", "force-new-cluster", "services", "observer"],
-  ...["secure", "version", "volatile-transactions"],
+  ...["secure", "version", "volatile-transactions", "in-memory"],
 ]);
 
 /** `muster serve NAME -- CMD…`: runs a program as a service, on a non-voting member. */

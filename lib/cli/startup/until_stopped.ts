@@ -19,6 +19,7 @@ import type { NodeEvent } from "../../base/wire/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { aboutFlags, EXIT, type ExitCode } from "../exit_code.ts";
 import { OUTPUT_FLUSH_MS, SAME_SIGNAL_MS } from "../limits.ts";
+import { afresh, type FolderChoice, tellOfState, withDefaultJoin } from "./default_folder.ts";
 import { type LogMode, NodeLog } from "./node_log.ts";
 import type { SecurityChoice } from "./security_flags.ts";
 import type { StartEngine } from "./state_choice.ts";
@@ -28,11 +29,9 @@ import { reportError } from "../output/error_report.ts";
 const ON_SIGNAL = { isForced: true, isRestart: true } as const;
 
 /** A node that a command runs. */
-export interface NodeRun {
+export interface NodeRun extends FolderChoice {
   readonly options: NodeOptions;
   readonly mode: LogMode;
-  /** The data directory. */
-  readonly folder?: string | undefined;
   /** Optional parts, such as HTTP or tracing. */
   readonly more?: readonly FurtherPart[];
   /** Default: the embedded backend. */
@@ -83,6 +82,7 @@ export async function untilStopped(context: CommandContext, run: NodeRun): Promi
       return EXIT.done;
     }
     log.ready(node);
+    if (mode !== "quiet") tellOfState(context, run, node, log);
     run.onReady?.(node, log);
     // The signal may have arrived in the same tick in which the node joined.
     if (told.signal.aborted) void node.leave(String(told.signal.reason), ON_SIGNAL);
@@ -93,6 +93,7 @@ export async function untilStopped(context: CommandContext, run: NodeRun): Promi
     if (isReplaced?.() === true && !told.signal.aborted) return await live();
     if (error === undefined) return EXIT.done;
     await warnOfVolumes(context, run, log);
+    adviseAfresh(run, error, log);
     reportError(output, forcedOut(node, error), mode === "json");
     // Only a local error has a cause, so no peer can ask for a restart.
     const needsRestart = error.cause !== undefined && error.details?.["restart"] === true;
@@ -120,6 +121,20 @@ async function warnOfVolumes(
   if (await Promise.try(find).catch(() => undefined) === undefined) return;
   const message = `If you empty the data directory, keep ${folder}/volumes: it has no other copy`;
   log.event({ event: "warning", code: "STORE_FAILED", message });
+}
+
+/** Failures that an empty data directory would not fix. */
+const NOT_OF_STATE: ReadonlySet<string> = new Set([
+  "ADDRESS_TAKEN",
+  "NOT_PERMITTED",
+  "STORE_FAILED",
+]);
+
+/** The user did not choose a default directory, and may not know that it holds an earlier run. */
+function adviseAfresh(run: NodeRun, error: unknown, log: Pick<NodeLog, "note">): void {
+  if (run.folder === undefined || run.isDefaultFolder !== true) return;
+  if (error instanceof ClusterError && NOT_OF_STATE.has(error.code)) return;
+  log.note(afresh(run.folder));
 }
 
 /** Starts the node. With `whenReached`, it retries until there is a cluster. */
@@ -176,12 +191,11 @@ async function startWithFolder(
   log: Pick<NodeLog, "event" | "note">,
   signal: AbortSignal,
 ): Promise<Node> {
-  const { folder, more = [], engine: startEngine, whenReached } = run;
+  const { folder, whenReached } = run;
   const waits = (message: string) => log.event({ event: "warning", code: "STORE_FAILED", message });
   const store = folder === undefined
     ? undefined
     : await context.openDataFolder(folder, { waits, signal });
-  const ports = { ...context.ports(), ...store === undefined ? {} : { store } };
   const listener = (event: NodeEvent) => log.event(event);
   const isNew = store === undefined || identityIn(store) === undefined;
   const { options, security } = whenReached === undefined || !isNew
@@ -190,6 +204,24 @@ async function startWithFolder(
       store?.close();
       throw error;
     });
+  const placed = run.isDefaultFolder === true ? withDefaultJoin(options, isNew) : options;
+  try {
+    return await startWithStore(context, { ...run, options: placed, security }, store, log, signal);
+  } catch (error) {
+    if (!isNew && !signal.aborted) adviseAfresh(run, error, log);
+    throw error;
+  }
+}
+
+async function startWithStore(
+  context: CommandContext,
+  { options, security, folder, more = [], engine: startEngine }: NodeRun,
+  store: Store | undefined,
+  log: Pick<NodeLog, "event" | "note">,
+  signal: AbortSignal,
+): Promise<Node> {
+  const ports = { ...context.ports(), ...store === undefined ? {} : { store } };
+  const listener = (event: NodeEvent) => log.event(event);
   const further = { more, startEngine };
   if (!isSecured(store, security, options)) {
     return await startNode(ports, options, listener, signal, further);

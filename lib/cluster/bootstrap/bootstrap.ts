@@ -226,6 +226,7 @@ export class Bootstrap {
       ...(former === undefined ? {} : { former }),
       ...(this.#routed.length === 0 ? {} : { routed: this.#routed }),
       ...(engine === undefined ? {} : { engine }),
+      ...(this.#context.ports.userCheck?.isOn ? { ownUser: true } : {}),
       ...(certified === undefined ? {} : { certified: certified.keep() }),
     };
   }

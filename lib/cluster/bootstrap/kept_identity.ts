@@ -43,6 +43,8 @@ export interface KeptIdentity {
   engine?: EngineIdentity;
   /** The services that had a route; absent if none did. */
   routed?: readonly string[];
+  /** Set if the node admitted only its own user, so that no other wrote its state. See `OwnUser`. */
+  ownUser?: true;
   /** The certificate and keys, in the security part's format; absent in an unsecured cluster. */
   certified?: Json;
   /**
@@ -83,6 +85,7 @@ export function readIdentity(store: Store): KeptIdentity | undefined {
   return {
     ...{ id, cluster, isFounder: isFounder === true, incarnation, address, ...known },
     ...(Array.isArray(routed) ? { routed: routed.map(String) } : {}),
+    ...(fields["ownUser"] === true ? { ownUser: true } : {}),
     ...(certified === undefined ? {} : { certified }),
     ...(former === undefined ? {} : { former }),
     ...(engine === undefined ? {} : { engine }),

@@ -9,6 +9,7 @@ import { availableParallelism } from "node:os";
 import { parseArgs } from "@std/cli/parse-args";
 import { bundleProgram } from "../../../scripts/package/bundle.ts";
 import { installedMain } from "../../../scripts/package/installed.ts";
+import "../../support/own_state.ts";
 import { checkoutId } from "./checkout.ts";
 import { extendPath, missingNeeds } from "./needs.ts";
 import { PROOFS } from "./proofs.ts";

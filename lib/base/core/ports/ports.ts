@@ -237,6 +237,9 @@ export interface StoredSnapshot {
   chunks: Iterable<Json>;
 }
 
+/** A default data directory that now exists, or why there is none. */
+export type StateDirectory = { readonly path: string } | { readonly obstacle: string };
+
 /** Options for waiting for a data directory that another process uses. */
 export interface FolderWait {
   /** Called once when the wait begins, with a message for the user. */

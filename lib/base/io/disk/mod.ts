@@ -20,6 +20,7 @@
  * | owns                                  | file                                                 |
  * |---------------------------------------|------------------------------------------------------|
  * | opening and creating a data directory | `data_folder.ts`                                     |
+ * | the place of default data directories | `state_directory.ts`                                 |
  * | file names, errors and row types      | `folder_files.ts`, `rows.ts`                         |
  * | detecting lost data; format versions  | `folder_record.ts`, `inspect_folder.ts`, `format.ts` |
  * | the database and its WAL              | `open_database.ts`, `wal_file.ts`, `checkpoints.ts`  |
@@ -42,3 +43,4 @@ export { readFile } from "../read_file.ts";
 export { streamFile } from "./file_access.ts";
 export * from "./file_system.ts";
 export * from "./replaced_file.ts";
+export * from "./state_directory.ts";
