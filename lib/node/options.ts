@@ -11,10 +11,11 @@ import {
   isLoopback,
   isWildcard,
   type Millis,
+  type Ports,
 } from "../base/core/mod.ts";
 import { checkDrainTimeout } from "../cluster/admin/mod.ts";
 import { EXPECTED_NODES } from "../cluster/bootstrap/mod.ts";
-import { hostToBind } from "../base/transport/mod.ts";
+import { checkListens, hostToBind, onceFree } from "../base/transport/mod.ts";
 import { OBSERVER_TAG, type ProfileName, PROFILES } from "../cluster/membership/swim/mod.ts";
 
 /** How a node is started. */
@@ -143,4 +144,9 @@ export function completeOptions(options: NodeOptions, earlier?: string): Complet
     );
   }
   return complete;
+}
+
+/** Rejects as a node's start would, unless it can listen at that address. */
+export async function checkPortFree({ clock, network }: Ports, address: Address): Promise<void> {
+  await onceFree(clock, () => checkListens(network, address));
 }

@@ -5,10 +5,9 @@ import type { Ports, Store } from "../base/core/mod.ts";
 import type { Secrets as SecretsPart } from "../hosting/secrets/mod.ts";
 import type { FoundedSecurity, SecuredPorts, SecurityWish } from "../cluster/security/mod.ts";
 import { isSecured, wasSecured } from "../cluster/bootstrap/mod.ts";
-import { checkListens, onceFree } from "../base/transport/mod.ts";
 import type { EventListener } from "../base/wire/mod.ts";
 import type { Node } from "./node.ts";
-import { completeOptions, type NodeOptions } from "./options.ts";
+import { checkPortFree, completeOptions, type NodeOptions } from "./options.ts";
 import { type FurtherParts, startComposedNode } from "./running_node.ts";
 
 /** The initial tokens of a new secured cluster. */
@@ -48,7 +47,7 @@ export async function startSecuredNode(
     // any host is allowed.
     if (start.token !== undefined) {
       const plan = completeOptions({ ...options, insecure: true });
-      await onceFree(ports.clock, () => checkListens(ports.network, plan));
+      await checkPortFree(ports, plan);
     }
     return await prepareSecurity(secured, ports, { ...wish, join: options.join ?? [] });
   };

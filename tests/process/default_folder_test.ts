@@ -90,7 +90,8 @@ Deno.test("a plain node joins a cluster that runs commands, also after a restart
     const flags = [`--myport=${freePort()}`, `--clusterip=127.0.0.1:${port}`];
     for (let run = 0; run < 2; run++) {
       const grace = start(env, flags);
-      await grace.printed(/is the master, term/);
+      await grace.printed(/joined through/);
+      await grace.printed(/^ready /m);
       await stop(grace);
     }
     // Anybody may have written to the directory during this run, so it is not trusted again.

@@ -1,7 +1,6 @@
 /** The data directory of a node without `--data`, and what its log says about it. */
 import { DEFAULT_PORT, isWildcard, type Millis } from "../../base/core/mod.ts";
-import { checkListens, onceFree } from "../../base/transport/mod.ts";
-import type { Node, NodeOptions } from "../../node/mod.ts";
+import { checkPortFree, type Node, type NodeOptions } from "../../node/mod.ts";
 import { hasFlag, type ParsedArguments } from "../arguments/flags.ts";
 import type { CommandContext } from "../context.ts";
 import { UsageError } from "../exit_code.ts";
@@ -48,8 +47,7 @@ export async function chooseFolder(
   if (made === undefined) return {};
   if ("obstacle" in made) return { whyInMemory: made.obstacle };
   // Otherwise a second node on the port would be told about the directory, which it did not choose.
-  const { clock, network } = context.ports();
-  await onceFree(clock, () => checkListens(network, { host: isUsual ? "127.0.0.1" : host, port }));
+  await checkPortFree(context.ports(), { host: isUsual ? "127.0.0.1" : host, port });
   return { folder: made.path, isDefaultFolder: true };
 }
 
