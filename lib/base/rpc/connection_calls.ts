@@ -1,4 +1,5 @@
 import {
+  CALL_TIMEOUT_MAX_MS,
   CALL_TIMEOUT_MS,
   CALLS_WAITING,
   type Clock,
@@ -320,7 +321,10 @@ function callMessage(id: number, request: OutgoingRequest, timeoutMs: Millis): M
     message["stream"] = true;
     message["idleMs"] = request.pipe.idleMs;
     message["timeoutMs"] = Math.min(timeoutMs, STREAM_TIMEOUT_MS);
-  } else if (timeoutMs !== CALL_TIMEOUT_MS) message["timeoutMs"] = timeoutMs;
+  } else if (timeoutMs !== CALL_TIMEOUT_MS) {
+    // The time left of a forwarded call is rounded up, which can put it 1 ms above the limit.
+    message["timeoutMs"] = Math.min(timeoutMs, CALL_TIMEOUT_MAX_MS);
+  }
   if (trace !== undefined) message["trace"] = trace;
   if (traceparent !== undefined) message["traceparent"] = traceparent;
   if (request.tracestate !== undefined) message["tracestate"] = request.tracestate;

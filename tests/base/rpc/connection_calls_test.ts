@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { CALL_TIMEOUT_MS, type Json } from "../../../lib/base/core/mod.ts";
+import { CALL_TIMEOUT_MAX_MS, CALL_TIMEOUT_MS, type Json } from "../../../lib/base/core/mod.ts";
 import { CALLS_PER_LINK } from "../../../lib/base/rpc/limits.ts";
 import { ConnectionCalls, type OutgoingRequest } from "../../../lib/base/rpc/mod.ts";
 import type { CallFailure } from "../../../lib/base/rpc/outgoing_call.ts";
@@ -225,4 +225,11 @@ Deno.test("a follower learns when a call was sent, and whether the member answer
     ["OVERLOADED", false, true, 1_000, 1_500],
     ["UNREACHABLE", false, false, 1_000, 1_500],
   ]);
+});
+
+Deno.test("a timeout that was rounded up beyond the limit is sent as the limit", () => {
+  const { link, connection, calls } = caller();
+  const timeoutMs = CALL_TIMEOUT_MAX_MS + 1;
+  calls.call(connection, { service: "s", body: 1, timeoutMs }).catch(() => {});
+  assertEquals(link.take().map((message) => message["timeoutMs"]), [CALL_TIMEOUT_MAX_MS]);
 });
