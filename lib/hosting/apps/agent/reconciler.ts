@@ -277,12 +277,20 @@ export class Reconciler {
     const isOnDisk = identityOf(run) === identityOf(local.state.running);
     await this.#attempt(async () => {
       try {
+        // A stop must not outlast an undeploy that this member has missed.
+        if (!isOnDisk && this.#hasUndeployedStop()) await local.switchTo(null, false, signal);
         await local.switchTo(run, run !== null && !isOnDisk, signal);
       } catch (error) {
         if (!isOnDisk && !signal.aborted) await this.#resume(signal, run).catch(() => {});
         throw error;
       }
     }, signal);
+  }
+
+  #hasUndeployedStop(): boolean {
+    const { number = Infinity } = this.local.state.running?.release ?? {};
+    return number <= (this.#assignment?.undeployed ?? 0) &&
+      this.local.programReports().some(({ override }) => override?.isStopped);
   }
 
   /**

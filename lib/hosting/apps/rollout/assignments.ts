@@ -71,6 +71,8 @@ export interface Assignment {
   readonly usedPorts?: readonly PrivatePort[];
   /** The sites of the live release, which `run` omits while it is held or being replaced. */
   readonly liveSites?: readonly HttpOptions[];
+  /** The release that was live at its last undeploy, as long as the history has that. */
+  readonly undeployed?: number;
   /** Set while the member is drained. */
   readonly isDrained?: true;
   /** Set while the application is in maintenance. */
@@ -155,10 +157,12 @@ export function assignmentOf(record: AppRecord, node: NodeId, boot: string): Ass
   const keep = [...record.releases, ...rollout?.pending === undefined ? [] : [rollout.pending]]
     .map(({ number, files }) => ({ number, files }));
   const { name: app, strayMigration: stray, volumes } = record;
+  const undeploy = record.rollouts.find(({ kind, step }) => kind === "undeploy" && step === "done");
   const idle = {
     app,
     run: deploymentOf(record, record.live),
     keep,
+    ...undeploy?.from && { undeployed: undeploy.from.release },
     ...volumes && { volumes },
     ...record.standby && { standby: record.standby },
     ...record.maintenance && { isInMaintenance: true as const },

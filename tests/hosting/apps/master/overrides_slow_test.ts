@@ -182,6 +182,18 @@ Deno.test("a stop lasts until a start, through power cuts and a member's absence
   assertRun(await world.deploy({ version: "v2" }, { programs }), 0);
   await world.reboot(2);
   assertEquals(await states(), "++++++");
+
+  // A stop ends with an undeploy that a member misses, but not with a deploy that it misses.
+  await world.succeed("stop", "app");
+  await without3(["undeploy", "shop", "--yes"]);
+  assertRun(await world.deploy({ version: "v3" }, { programs }), 0);
+  await world.boot(3);
+  assertEquals(await states(), "++++++");
+  await world.succeed("stop", "app", "--node", "node3");
+  await without3();
+  assertRun(await world.deploy({ version: "v4" }, { programs }), 0);
+  await world.boot(3);
+  assertEquals(await states(), "++-+++");
 });
 
 Deno.test("a member that was cut off follows a stop of a program of --services", async () => {
