@@ -68,9 +68,10 @@ Deno.test("a command too large to replicate neither stops the master nor blocks 
     client.call({
       service: "muster.kv",
       node: founder.id,
-      body: { op: "apply", command: { type: "put", key: "a", value: 1, junk } },
+      // A put would be refused for its unknown field, before its size is checked.
+      body: { op: "apply", command: { type: "lease-revoke", lease: 1, junk } },
     });
   assertEquals((await failureOf(call(nested(61)))).code, "BAD_REQUEST");
   assertEquals((await failureOf(call("x".repeat(1_048_300)))).code, "TOO_LARGE");
-  assertEquals(await founder.kv.get("a"), undefined);
+  assertEquals((await founder.kv.put("a", 1)).version, 1);
 });
