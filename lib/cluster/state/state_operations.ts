@@ -2,10 +2,11 @@ import { isJsonObject, type Need } from "../../base/core/mod.ts";
 import {
   type Callers,
   expect,
-  openObject,
+  object,
   reply,
   type RightsRule,
   type Service,
+  type Shape,
   tableService,
   unchecked,
 } from "../../base/core/shapes/mod.ts";
@@ -48,35 +49,41 @@ export function stateService(
   const needsOf = (each: Command) => needsOfCommand(each, isGroupLock);
   return tableService(name, { from }, {
     apply: {
-      request: openObject({ command }),
+      request: object({ command }),
       reply: reply<StateAnswers["apply"]>(),
       rights: onKeys((request: { command: Command }) => needsOf(request.command)),
     },
     "apply-all": {
-      request: openObject({ commands }),
+      request: object({ commands }),
       reply: reply<StateAnswers["apply-all"]>(),
       rights: onKeys((request: { commands: readonly Command[] }) =>
         request.commands.flatMap(needsOf)
       ),
     },
     get: {
-      request: unchecked<GetRequest>(),
+      request: withFields<GetRequest>("key", "revision", "stale"),
       reply: reply<StateAnswers["get"]>(),
       rights: onKeys(({ key }: GetRequest) => [needOfReading(key)]),
     },
     list: {
-      request: unchecked<ListRequest>(),
+      request: withFields<ListRequest>("prefix", "limit", "after", "revision", "stale"),
       reply: reply<StateAnswers["list"]>(),
       rights: onKeys(({ prefix }: ListRequest) => [needOfReading(prefix, true)]),
     },
     watch: {
-      request: unchecked<WatchRequest>(),
+      request: withFields<WatchRequest>("key", "prefix", "fromRevision", "skip", "waitMs", "stale"),
       reply: reply<StateAnswers["watch"]>(),
       rights: onKeys(({ key, prefix }: WatchRequest) => [
         key === undefined ? needOfReading(prefix, true) : needOfReading(key),
       ]),
     },
   });
+}
+
+/** Refuses any other field. The state checks the values. */
+function withFields<Request>(...names: (keyof Request)[]): Shape<Request> {
+  const fields = Object.fromEntries(names.map((name) => [name, unchecked()]));
+  return object({}, fields) as Shape<Request>;
 }
 
 function onKeys<Request>(needs: (request: Request) => readonly Need[]): RightsRule<Request>[] {

@@ -1,5 +1,5 @@
 import { assertEquals, assertThrows } from "@std/assert";
-import { ClusterError, type Json } from "../../../lib/base/core/mod.ts";
+import { ClusterError, type Json, type JsonObject } from "../../../lib/base/core/mod.ts";
 import { stateService } from "../../../lib/cluster/state/mod.ts";
 
 const { parse } = stateService("muster.state", "member");
@@ -33,5 +33,24 @@ Deno.test("a state request needs a known op and its required fields", () => {
     const read = () => parse(body);
     const { code, message } = assertThrows(read, ClusterError);
     assertEquals([code, message], ["BAD_REQUEST", reason]);
+  }
+});
+
+Deno.test("a state request with an unknown field is refused", () => {
+  const command = { type: "put", key: "a", value: 1, session: 1 };
+  const read = { revision: 1, stale: true };
+  const cases: [request: JsonObject, unknown: string, hint?: string][] = [
+    [{ op: "get", key: "a", ...read }, "rev", "revision"],
+    [{ op: "list", prefix: "", limit: 1, after: "a", ...read }, "reverse"],
+    [{ op: "watch", key: "a", fromRevision: 1, skip: 0 }, "fromRevison", "fromRevision"],
+    [{ op: "watch", prefix: "", waitMs: 0, stale: true }, "revision"],
+    [{ op: "apply", command }, "lease"],
+    [{ op: "apply-all", commands: [command] }, "if"],
+  ];
+  for (const [request, unknown, hint] of cases) {
+    parse(request);
+    const start = `Unknown field "${unknown}" in "${request["op"]}"`;
+    const message = hint === undefined ? start : `${start}; did you mean "${hint}"?`;
+    assertThrows(() => parse({ ...request, [unknown]: 1 }), ClusterError, message);
   }
 });
