@@ -28,7 +28,12 @@ import {
   OwnAddress,
   OwnUser,
 } from "../base/transport/mod.ts";
-import { type CompleteOptions, completeOptions, type NodeOptions } from "./options.ts";
+import {
+  type CompleteOptions,
+  completeOptions,
+  DEFAULT_JOIN,
+  type NodeOptions,
+} from "./options.ts";
 import type { Stopped } from "./node.ts";
 
 /** Milliseconds before preloading, counted from startup and again from joining. */
@@ -94,7 +99,9 @@ export class Lifecycle implements HostNode {
     const plan = store.isDurable ? { ...given, join: given.join ?? [] } : given;
     this.kept = readIdentity(store);
     this.options = completeOptions(plan, this.kept && parseAddress(this.kept.address).host);
-    this.given = given;
+    // Addresses that the user has named would make the node ignore former peers that dial it.
+    const { join, ...unnamed } = given;
+    this.given = join === DEFAULT_JOIN ? unnamed : given;
     const { certified, insecure } = this.options;
     const mayAdopt = () => this.phase === "joining" && this.kept === undefined && !insecure;
     this.ownUser = certified === undefined && ports.findPeerUser !== undefined

@@ -18,6 +18,9 @@ import { EXPECTED_NODES } from "../cluster/bootstrap/mod.ts";
 import { checkListens, hostToBind, onceFree } from "../base/transport/mod.ts";
 import { OBSERVER_TAG, type ProfileName, PROFILES } from "../cluster/membership/swim/mod.ts";
 
+/** The default of `join`. As an option it keeps that default with a durable store too. */
+export const DEFAULT_JOIN: readonly Address[] = [{ host: "127.0.0.1", port: DEFAULT_PORT }];
+
 /** How a node is started. */
 export interface NodeOptions {
   /** The port to listen on; 0: any free one. Default 8001. */
@@ -90,7 +93,7 @@ export function completeOptions(options: NodeOptions, earlier?: string): Complet
     port: options.port ?? DEFAULT_PORT,
     host: options.host ?? hostToBind(options, earlier),
     advertise: options.advertise,
-    join: options.join ?? [{ host: "127.0.0.1", port: DEFAULT_PORT }],
+    join: options.join ?? DEFAULT_JOIN,
     makeMasterOnError: options.makeMasterOnError ?? false,
     expect: options.expect,
     forceNewCluster: options.forceNewCluster ?? false,

@@ -1,6 +1,6 @@
 /** The data directory of a node without `--data`, and what its log says about it. */
 import { DEFAULT_PORT, isWildcard, type Millis } from "../../base/core/mod.ts";
-import { checkPortFree, type Node, type NodeOptions } from "../../node/mod.ts";
+import { checkPortFree, DEFAULT_JOIN, type Node, type NodeOptions } from "../../node/mod.ts";
 import { hasFlag, type ParsedArguments } from "../arguments/flags.ts";
 import type { CommandContext } from "../context.ts";
 import { UsageError } from "../exit_code.ts";
@@ -57,7 +57,7 @@ export async function chooseFolder(
  */
 export function withDefaultJoin(options: NodeOptions, isNew: boolean): NodeOptions {
   if (!isNew && options.makeMasterOnError === true) return options;
-  return { join: [{ host: "127.0.0.1", port: DEFAULT_PORT }], ...options };
+  return { join: DEFAULT_JOIN, ...options };
 }
 
 /** Says where the state is, and how to start afresh if the node's old peers do not appear. */

@@ -52,6 +52,18 @@ for (const order of ["01", "10", "0123", "3210", "1302", "2031"]) {
   }
 }
 
+Deno.test("a first node with a new default directory returns to the members that dial it", async () => {
+  const machines = new SimulatedMachines();
+  const found = ["--insecure", "--makeMasterOnError"];
+  const first = await machines.node(1, [...found, "--in-memory"], HOME);
+  for (const at of [2, 3]) await machines.node(at, ["--insecure", ...COMMANDS[1]!], HOME);
+  await machines.pass(3_000);
+  await stop(machines, first);
+  await machines.node(1, found, HOME);
+  const { out } = await machines.run(["members", "-e", "10.0.0.1"]);
+  assertStringIncludes(out, "10.0.0.2");
+});
+
 Deno.test("a node that waits for its former peers says how to start afresh", async () => {
   const machines = new SimulatedMachines();
   for (const node of await startAll(machines, 3)) node.process.kill();
