@@ -381,7 +381,7 @@ function composeParts(
   const absent = () => bootstrap.former.absent;
   const version: ClusterVersion = new ClusterVersion(node, membership, consensus, state, absent);
   const cluster = { membership, consensus, state, rpc, hold };
-  const queues: Queues = new Queues(node, cluster, {
+  const queues: Queues = new Queues(node, { ...cluster, version }, {
     transact: (...job) => transactions.transactJob(...job),
     database: (resource) => transactions.jobDatabase(resource),
     external: () => later.supplies().queueEngine,

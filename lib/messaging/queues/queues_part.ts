@@ -15,7 +15,7 @@ import {
   type ServedCall,
   type SystemServices,
 } from "../../base/rpc/mod.ts";
-import type { Hold, SharedState } from "../../cluster/state/mod.ts";
+import type { ClusterVersion, Hold, SharedState } from "../../cluster/state/mod.ts";
 import { callerOf, withoutHint } from "./authorization.ts";
 import { BoundTopics } from "./bound_topics.ts";
 import { QueueClient } from "./client/mod.ts";
@@ -52,6 +52,8 @@ export interface QueueDependencies {
   readonly state: SharedState;
   /** Whether the cluster is held after a restore. */
   readonly hold: Hold;
+  /** The release that every member runs. */
+  readonly version: ClusterVersion;
   /** Calls and services. */
   readonly rpc: Rpc;
 }
@@ -117,6 +119,7 @@ export class Queues implements Part, QueueEngine {
       table: state.table<QueueTable, object>(QUEUE_TABLE),
       log: state.log,
       hold: below.hold,
+      version: below.version,
       allows: rpc.registry.allows,
       mayEnqueue: (principal, queue) => senders.allows(principal, queue),
       database: hooks.database,

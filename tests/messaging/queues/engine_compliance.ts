@@ -103,6 +103,28 @@ const CASES: Record<string, (create: Create) => Promise<void>> = {
     assertEquals(await q.counts(), { ready: 1, done: 1 });
   },
 
+  async "by default an id holds while its job is dead or its result is kept"(create) {
+    for (const options of [{}, { unique: true }]) {
+      const q = await create(options);
+      await q.ask("alter", { options: { dedupWindowMs: 0 } });
+      const names = ["done", "dead", "cancelled", "purged"];
+      const put = () => q.put(...names.map((id) => ({ body: id, id })));
+      const ids = await put();
+      await q.ask("cancel", { id: "cancelled" });
+      await q.ask("purge", { ids: ["purged"] });
+      const { next } = await q.open();
+      await q.settle(await next(), "done");
+      await q.settle(await next(), "dead");
+      // A queue that asks for `unique` alone wants the next job once one has ended.
+      const isKept = !("unique" in options);
+      assertEquals((await put()).map((id, at) => id === ids[at]), [isKept, isKept, false, false]);
+      const job = await next();
+      const then = { jobs: [{ queue: q.name, body: 0, id: job.body as string }] };
+      const { jobs } = await q.ask("complete", { token: job.token, then });
+      assertEquals(jobs[0]?.duplicate, false);
+    }
+  },
+
   async "a job hands its id to its successor, and a queue may opt out of holding ids"(create) {
     const q = await create({ dedupWindowMs: 0 });
     await q.put({ body: 1, id: "a" });

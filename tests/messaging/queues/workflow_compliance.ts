@@ -396,6 +396,17 @@ export const WORKFLOW_CASES: Record<string, (create: Create) => Promise<void>> =
     }
   },
 
+  async "a child may have the id of a job that has ended"(create) {
+    const [q, home] = [await create(), await create()];
+    await home.ask("alter", { options: { dedupWindowMs: 0 } });
+    await home.put({ body: "first", id: "a" });
+    const { next } = await home.open(true);
+    await home.settle(await next(), "done");
+    await q.put({ body: 0 });
+    await fanOut(q, await (await q.open(true)).next(), home, { body: "child", id: "a" });
+    assertEquals((await next()).body, "child");
+  },
+
   async "a child compensates only if it has a step"(create) {
     const [q, home] = [await create(), await create()];
     const [parents, { next }] = [await q.open(true), await home.open(true)];

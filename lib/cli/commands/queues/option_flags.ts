@@ -155,6 +155,11 @@ const OPTIONS: Record<
   ],
   dedupWindowMs: ["dedup-window", period(), "how long an --id is a duplicate"],
   unique: ["unique", SWITCH, "an --id holds while its job waits or runs (true)"],
+  keepIds: [
+    "keep-ids",
+    SWITCH,
+    "and while it is dead or has a result (true without the last two flags)",
+  ],
   keepResultsMs: ["keep-results", period(1_000), "how long results are kept"],
   keepResultsBytes: ["keep-results-bytes", SIZE, "space for results"],
   historyMs: ["history", period(), "how long finished jobs keep their body, steps and attempts"],
@@ -169,6 +174,7 @@ const NAMES = Object.keys(OPTIONS) as (keyof QueueOptions)[];
 
 /** What an option means while it is not set, where that is not `none`. */
 const UNSET: Partial<Record<keyof QueueOptions, string>> = {
+  keepIds: "false",
   historyMs: `${periodText(DEFAULT_HISTORY_MS)}, for workflows only`,
   historyBytes: formatBytes(DEFAULT_HISTORY_BYTES),
 };

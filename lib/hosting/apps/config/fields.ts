@@ -219,6 +219,10 @@ const QUEUE: Record<keyof QueueOptions, Described> = {
   groupRate: { ...RATE, description: "Limits how often the jobs of one group start." },
   dedupWindowMs: { description: "How long after its first put an id is a duplicate." },
   unique: { description: "Whether an id also stays a duplicate while its job waits or runs." },
+  keepIds: {
+    description: "Whether a `unique` id also holds while its job is dead or its result is kept.",
+    whenAbsent: "`true`, unless `unique` or `dedupWindowMs` is set",
+  },
   keepResultsMs: { description: "How long results are kept." },
   keepResultsBytes: { description: "The space for results; the oldest go first." },
   historyMs: { description: "How long finished jobs keep their history; 0 keeps none." },

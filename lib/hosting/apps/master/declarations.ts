@@ -1,6 +1,7 @@
 import { type Clock, ClusterError, isCronName, messageOf, retry } from "../../../base/core/mod.ts";
 import {
   DEFAULT_HISTORY_MS,
+  keepsIdsByDefault,
   type QueueEngine,
   type QueueOptions,
   type QueueRequest,
@@ -60,7 +61,8 @@ export async function declare(
     // An option that the file no longer sets returns to its default.
     const earlier = Object.keys(before?.queues[queue] ?? {}) as (keyof QueueOptions)[];
     const shared = others.map(({ queues }) => queues[queue]);
-    const fallback = Object.assign({}, DECLARED_QUEUE_DEFAULTS, ...shared);
+    const keepIds = keepsIdsByDefault(given);
+    const fallback = Object.assign({ keepIds }, DECLARED_QUEUE_DEFAULTS, ...shared);
     const defaults = earlier.map((option) => [option, fallback[option] ?? null]);
     const options = { ...Object.fromEntries(defaults), ...given };
     const what = `queue ${queue}`;

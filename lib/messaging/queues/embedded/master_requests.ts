@@ -132,8 +132,11 @@ export async function executeOnMaster(
     case "alter":
     case "pause":
     case "resume":
+      if ("options" in request && request.options?.keepIds !== undefined) {
+        await term.context.version.require(9, 'The queue option "keepIds"');
+      }
       if ("options" in request && request.options?.onePhase) await prepareOnePhase(term, request);
-      await proposeRequest(term, withDefaults(term, request), principal);
+      await proposeRequest(term, await withDefaults(term, request), principal);
       return describeQueue(term, orThrow(catalog.queue(request.queue)));
     case "delete":
       if (request.force) await fenceQueue(term, request.queue, boundsOf(term, Infinity, caller));
@@ -270,9 +273,13 @@ function checkRoomForCheckpoint(
   if (growth > 0) term.space.checkRoom(growth);
 }
 
-/** Adds the default that the table lacks to a new queue. An existing one keeps its setting. */
-function withDefaults(term: MasterTerm, request: QueueRequest<PlainOp>): QueueRequest<PlainOp> {
+/** Adds the default that the table lacks before cluster version 9 to a new queue. */
+async function withDefaults(
+  term: MasterTerm,
+  request: QueueRequest<PlainOp>,
+): Promise<QueueRequest<PlainOp>> {
   if (request.op !== "create" || term.catalog.queues.has(request.queue)) return request;
+  if ((await term.context.version.read()).current >= 9) return request;
   return { ...request, options: { unique: DEFAULT_QUEUE_OPTIONS.unique, ...request.options } };
 }
 

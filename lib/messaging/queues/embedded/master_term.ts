@@ -2,7 +2,7 @@ import { ClusterError, type Millis, type Need } from "../../../base/core/mod.ts"
 import type { Leadership } from "../../../cluster/consensus/mod.ts";
 import type { NodeContext } from "../../../base/part/mod.ts";
 import type { MemberCalls } from "../../../base/rpc/mod.ts";
-import type { AgreedTable, Hold, MasterLog } from "../../../cluster/state/mod.ts";
+import type { AgreedTable, ClusterVersion, Hold, MasterLog } from "../../../cluster/state/mod.ts";
 import {
   type Catalog,
   type Consumer,
@@ -36,6 +36,8 @@ export interface EngineContext {
   readonly log: MasterLog;
   /** Whether the cluster is held after a restore. */
   readonly hold: Hold;
+  /** The release that every member runs. */
+  readonly version: ClusterVersion;
   /** Whether a principal has a right at this moment. */
   readonly allows: (principal: string, need: Need) => boolean;
   /** Whether some member confirms that a principal may enqueue there. */

@@ -32,6 +32,8 @@ begin
     perform refuse('BAD_REQUEST', format('A child in queue "%s" with the key %s would never run: its ancestor holds that key',
       _home.name, o->>'key'))
     from jsonb_array_elements(_put.jobs) o where _home.id || ' ' || (o->>'key') = any(_held);
+    -- A job that has ended hands its id to a child, which would be refused as a duplicate.
+    _home.options := _home.options - 'keepIds';
     _ids := add_jobs(_home, _payloads[_put.first:_put.last], _put.jobs);
     for _i in 1 .. cardinality(_ids) loop
       if _ids[_i] like '=%' then

@@ -17,6 +17,7 @@ import {
   type JobInfo,
   type JobPage,
   type JobTimeline,
+  keepsIdsByDefault,
   QUEUE_OPERATIONS,
   type QueueCaller,
   type QueueInfo,
@@ -256,7 +257,8 @@ export class PostgresQueues implements ExternalEngine {
         checkOptions(request.queue, request.options);
         // New jobs must not overtake those that have yet to be migrated.
         const old = await this.#migration.pending(request.queue, caller);
-        const defaults = old?.options ?? DEFAULT_QUEUE_OPTIONS;
+        const defaults = old?.options ??
+          { ...DEFAULT_QUEUE_OPTIONS, ...keepsIdsByDefault(request.options) && { keepIds: true } };
         checkOptions(request.queue, defaults);
         return queueInfo(await call({ defaults, importing: old && true }));
       }

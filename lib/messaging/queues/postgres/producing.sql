@@ -19,7 +19,8 @@ end $$;
 create function pins_id(_q queues, _job bigint) returns boolean language plpgsql as $$
 begin
   if not (_q.options->'unique')::boolean then return false; end if;
-  return coalesce((select state < 'dead' and queue = _q.id from jobs where id = _job), false);
+  return coalesce((select queue = _q.id and (state < 'dead' or (_q.options->'keepIds' = 'true' and not cancelled))
+    from jobs where id = _job), false);
 end $$;
 
 -- Returns an id for each row, with "=" before that of a duplicate and "+SPAN" after that of a packed
@@ -58,7 +59,8 @@ begin
       insert into dedup_ids as d values (_q.id, _id, _serials[_i], _ids[_i], _until, _until)
       on conflict (id, queue) do update
         set job = excluded.job, public_id = excluded.public_id, expires_at = _until, sweep_at = _until
-        where (d.expires_at <= _now and array_position(_serials, d.job) is null and not pins_id(_q, d.job))
+        where (d.expires_at <= _now and array_position(_serials, d.job) is null
+            and (d.job = _replaced.id or not pins_id(_q, d.job)))
           or (_reuses and (select true from freed_jobs where job = d.job))
       returning xmax = 0 into _is_new;
       if found then

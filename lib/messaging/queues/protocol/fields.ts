@@ -197,6 +197,7 @@ export const options: Shape<Partial<QueueOptions>> = object(
     leaseMs: integer(LEASE_MIN_MS, MAX_RUN_MS),
     dedupWindowMs: duration,
     unique: boolean,
+    keepIds: boolean,
     keepResultsMs: integer(1_000, MAX_DELAY_MS),
     keepResultsBytes: integer(2 * RESULT_BYTES, 2 ** 28),
     concurrency,

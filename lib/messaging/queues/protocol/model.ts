@@ -16,8 +16,13 @@ export interface QueueOptions {
   leaseMs: Millis;
   /** How long after its first put an id is a duplicate. Default 5 min. */
   dedupWindowMs: Millis;
-  /** Whether an id also stays a duplicate while its job waits or runs. Default false. */
+  /** Whether an id also stays a duplicate while its job waits or runs. Default true. */
   unique: boolean;
+  /**
+   * Whether a `unique` id also holds while its job is dead or its result is kept. Default true,
+   * unless the queue is created with `unique` or `dedupWindowMs`.
+   */
+  keepIds?: boolean;
   /** How long results are kept. Default 1 h. */
   keepResultsMs: Millis;
   /** Bytes of results kept, counting 256 extra for each; the oldest go first. Default 16 MiB. */

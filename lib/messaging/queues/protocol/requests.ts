@@ -45,6 +45,11 @@ export const DEFAULT_QUEUE_OPTIONS: Readonly<QueueOptions> = {
   maxIds: 4_000_000,
 };
 
+/** Whether a new queue gets `keepIds`: its options do not say how long an id holds. */
+export function keepsIdsByDefault({ unique, dedupWindowMs }: Partial<QueueOptions> = {}): boolean {
+  return unique === undefined && dedupWindowMs === undefined;
+}
+
 /** The options that a queue has only once they were given. Absent, they count as `null`. */
 const WORKFLOW_OPTIONS: readonly (keyof QueueOptions)[] = [
   "historyMs",

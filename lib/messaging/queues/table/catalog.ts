@@ -22,7 +22,7 @@ import { DedupWindow, type Digest, digestOf } from "./dedup_window.ts";
 import { Deliveries, type Ending, type Hold } from "./deliveries.ts";
 import { Family } from "./family.ts";
 import { flowOf } from "./flow.ts";
-import type { JobRecord } from "./job_index.ts";
+import { isActive, type JobRecord } from "./job_index.ts";
 import { Journal } from "./journal.ts";
 import { type QueueContext, QueueState } from "./queue_state.ts";
 import { PatternIndex } from "../../pubsub/fanout/mod.ts";
@@ -304,7 +304,8 @@ export class Catalog implements QueueContext {
       const { id } = job;
       const digest = id === undefined ? undefined : digestOf(id, this.record.salt);
       const known = digest &&
-        (this.#holderOfId(queue, digest, job, stamp, settlements) ?? demand.ids.get(id as string));
+        (this.#holderOfId(queue, digest, job, stamp, settlements, parent) ??
+          demand.ids.get(id as string));
       if (known !== undefined && parent !== 0) {
         return bad(
           `A child must not be a duplicate, but "${id}" is the id of job ${this.idOf(known)}`,
@@ -334,11 +335,15 @@ export class Catalog implements QueueContext {
     { reuseId }: LoggedJob,
     stamp: Stamp,
     ending: ReadonlyMap<Hold | undefined, unknown>,
+    parent: number,
   ): number | undefined {
     const serial = queue.ids.find(digest, expiryTime(stamp));
     if (serial === undefined) return undefined;
     // A job that ends in this command hands its id to its successor, once its window has passed.
-    if (ending.has(queue.deliveries.holds.get(serial)) && this.hasVersion(9)) {
+    // One that has ended hands it to a child, which would be refused as a duplicate.
+    const handsOver = ending.has(queue.deliveries.holds.get(serial)) ||
+      (parent !== 0 && !isActive(queue.jobs.get(serial)));
+    if (handsOver && this.hasVersion(9)) {
       if ((queue.ids.rows.get(...digest)?.[3] ?? 0) <= expiryTime(stamp)) return undefined;
     }
     if (reuseId !== true) return serial;

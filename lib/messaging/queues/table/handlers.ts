@@ -10,6 +10,7 @@ import {
   BATCH_JOBS,
   type BulkResult,
   DEFAULT_QUEUE_OPTIONS,
+  keepsIdsByDefault,
   MAX_QUEUES,
   type QueueOptions,
 } from "../protocol/mod.ts";
@@ -207,8 +208,11 @@ function create(catalog: Catalog, command: Stamped<"create">): object {
     );
   }
   if (catalog.queues.size >= MAX_QUEUES) return bad(`There are ${MAX_QUEUES} queues already`);
-  // Every replica must give an entry the same meaning, so the master adds the default of `unique`.
-  const options = { ...DEFAULT_QUEUE_OPTIONS, unique: false, ...given };
+  // Every replica must give an entry the same meaning, also one of the previous release.
+  const ids = catalog.hasVersion(9)
+    ? keepsIdsByDefault(given) && { keepIds: true }
+    : { unique: false };
+  const options = { ...DEFAULT_QUEUE_OPTIONS, ...ids, ...given };
   const refusal = checkOptions(options);
   if (refusal !== undefined) return refusal;
   const totals = { put: 0, done: 0, failures: 0, crashes: 0, losses: 0, cancelled: 0 };

@@ -80,9 +80,11 @@ export class QueueState {
   /** Its jobs. */
   readonly jobs: JobIndex = new JobIndex(() => this.record.options);
   /** Its deduplication ids. */
-  readonly ids: DedupWindow = new DedupWindow((serial) =>
-    this.record.options.unique && isActive(this.jobs.get(serial))
-  );
+  readonly ids: DedupWindow = new DedupWindow((serial) => {
+    const { unique, keepIds } = this.record.options;
+    const job = unique ? this.jobs.get(serial) : undefined;
+    return keepIds ? job !== undefined && job.state !== "cancelled" : isActive(job);
+  });
   /** The entries of `ids` whose jobs were cancelled or purged. */
   readonly freedIds: DedupWindow = new DedupWindow();
   /** What it shares with the other queues. */
@@ -341,7 +343,9 @@ export class QueueState {
   }
 
   #idsExpireAt(): Millis {
-    const isPinned = this.record.options.unique && this.jobs.size > this.jobs.byState.dead.size;
+    const { unique, keepIds } = this.record.options;
+    const { size, byState: { dead, done, archived } } = this.jobs;
+    const isPinned = unique && (keepIds ? size + done.size + archived.size : size - dead.size) > 0;
     return this.ids.rows.size === 0 || isPinned ? Infinity : this.ids.lastExpiry;
   }
 

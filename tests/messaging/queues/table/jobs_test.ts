@@ -300,7 +300,8 @@ Deno.test("before cluster version 9, entries have the outcomes that older replic
       );
     }
     table.apply("create", { queue: "other" });
-    assertEquals(catalog.queues.get("other")?.record.options.unique, false);
+    const { unique, keepIds } = catalog.queues.get("other")?.record.options ?? {};
+    assertEquals([unique, keepIds], isRaised ? [true, true] : [false, undefined]);
 
     const [first, second] = table.put({ id: "a" }, {});
     const { consumer } = table.apply("open");

@@ -174,6 +174,9 @@ export class ReleaseChecks {
     const { kind, application, volumeOn, assumedSecrets } = proposal;
     const dependencies = this.#dependencies;
     if (limitsNetwork(application)) await dependencies.version.require(9, 'A program\'s "network"');
+    if (Object.values(application.queues).some(({ keepIds }) => keepIds !== undefined)) {
+      await dependencies.version.require(9, 'The queue option "keepIds"');
+    }
     // `check` reads the secrets to learn which project owns the name of an undeployed application.
     if (!isDeployed(proposal.before)) await dependencies.secrets?.refresh();
     const checked = this.check(apps, proposal);

@@ -193,7 +193,7 @@ const FREE: Record<string, string> = {
     compress headers public`,
   "queues.*.": `attempts backoffMs maxBackoffMs runTimeoutMs leaseMs concurrency rate rate.limit
     rate.perMs groupConcurrency groupRate groupRate.limit groupRate.perMs dedupWindowMs unique
-    keepResultsMs keepResultsBytes historyMs historyBytes maxJobs maxBytes maxIds`,
+    keepIds keepResultsMs keepResultsBytes historyMs historyBytes maxJobs maxBytes maxIds`,
   "schedules.*.": "cron timeZone everyMs body priority missed overlap",
 };
 
