@@ -734,11 +734,14 @@ func (c *connector) dialEach(
 	var failures []string
 	var refusals []*Error
 	isJoining := false
-	candidates, timeout := c.book.candidates(c.addresses), dialTimeout
-	if isPatient || len(candidates) == 1 { // A busy node queues handshakes, and giving one up wastes its work.
-		timeout = patience
-	}
-	for _, address := range candidates {
+	candidates := c.book.candidates(c.addresses)
+	for index, address := range candidates {
+		// A busy node queues handshakes, and giving one up wastes its work. But a hung one must not
+		// hold up the addresses after it.
+		timeout := dialTimeout
+		if index == len(candidates)-1 && (isPatient || index == 0) {
+			timeout = patience
+		}
 		if ctx.Err() != nil {
 			break
 		}

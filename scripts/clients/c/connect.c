@@ -230,8 +230,9 @@ static muster_error *dial_each(muster_client *client, int64_t deadline) {
     bool is_refused = true, is_joining = false;
     muster_error *final = NULL; /* Waiting for the other members would not help. */
     muster_link *link = NULL;
-    /* A busy node queues handshakes, and giving one up wastes its work. */
-    int each_ms = self->pause_ms || self->count == 1 ? PATIENCE_MS : DIAL_MS;
+    /* A busy node queues handshakes, and giving one up wastes its work. But a hung one must not
+     * hold up the addresses after it. */
+    int last_ms = self->pause_ms || self->count == 1 ? PATIENCE_MS : DIAL_MS;
     int64_t round = self->attempts;
     for (candidate *next; !link && (next = next_candidate(self, round));) {
         if (failures.end > 0 && muster_now() >= deadline) {
@@ -240,6 +241,7 @@ static muster_error *dial_each(muster_client *client, int64_t deadline) {
         }
         next->tried = ++self->attempts;
         muster_address address = next->address;
+        int each_ms = next_candidate(self, round) ? DIAL_MS : last_ms;
         pthread_mutex_unlock(&client->mutex);
         int64_t until = muster_min(deadline, muster_deadline(each_ms));
         muster_error *error =

@@ -22,6 +22,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"hash/maphash"
 	"io"
 	"log"
 	"math"
@@ -7179,37 +7180,77 @@ func (m *xatmi_ViewMember) readNull(column string, isPadded bool) any {
 	return nil
 }
 
-const muster_discoveredMembers = 8
+const (
+	muster_discoveredMembers = 8 // enough to include every voter
+
+	// Between failed dials. The pause stays near a quarter of the outage so far.
+	muster_firstPause, muster_longestPause = 50 * time.Millisecond, 2 * time.Second
+)
 
 type muster_addressBook struct {
 	mutex      sync.Mutex
-	discovered []muster_candidate
+	discovered []string
 	tried      map[string]int // the number of the latest attempt, by address
 	attempts   int
+	cluster    string        // the first to answer: leases and revisions mean nothing in another
+	pause      time.Duration // zero unless the last dial failed
+	dialAt     time.Time
 }
 
-type muster_candidate struct {
-	address string
-	cluster string // of a discovered member, since another cluster may have its address by now
-}
-
-func (b *muster_addressBook) candidates(configured []string) []muster_candidate {
+func (b *muster_addressBook) pin(cluster string) error {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
-	var all []muster_candidate
+	if cluster == "" { // It may yet join another cluster, and take the connection with it.
+		return &muster_Error{Code: "NOT_A_MEMBER", Message: "it is still joining a cluster", Retryable: true}
+	}
+	if b.cluster != "" && b.cluster != cluster {
+		return &muster_Error{Code: "OTHER_CLUSTER", Message: "The node belongs to cluster " + cluster}
+	}
+	b.cluster = cluster
+	return nil
+}
+
+func (b *muster_addressBook) pinned() string {
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	return b.cluster
+}
+
+func (b *muster_addressBook) nextDial() (time.Duration, bool) {
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	return time.Until(b.dialAt), b.pause > 0
+}
+
+func (b *muster_addressBook) dialed(err error) {
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	if err == nil {
+		b.pause, b.dialAt = 0, time.Time{}
+		return
+	}
+	b.pause = muster_clamp(b.pause+b.pause/4, muster_firstPause, muster_longestPause)
+	jitter := time.Duration(new(maphash.Hash).Sum64() % uint64(b.pause/2)) // math/rand may be unseeded.
+	b.dialAt = time.Now().Add(b.pause - jitter)
+}
+
+func (b *muster_addressBook) candidates(configured []string) []string {
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	var all []string
 	tried := map[string]int{} // Rebuilt, so that former members are forgotten.
 	for _, address := range configured {
-		all, tried[address] = append(all, muster_candidate{address: address}), b.tried[address]
+		all, tried[address] = append(all, address), b.tried[address]
 	}
 	for _, member := range b.discovered {
-		if _, isListed := tried[member.address]; !isListed {
-			all, tried[member.address] = append(all, member), b.tried[member.address]
+		if _, isListed := tried[member]; !isListed {
+			all, tried[member] = append(all, member), b.tried[member]
 		}
 	}
 	b.tried = tried
-	for _, group := range [][]muster_candidate{all[:len(configured)], all[len(configured):]} {
+	for _, group := range [][]string{all[:len(configured)], all[len(configured):]} {
 		sort.SliceStable(group, func(i, j int) bool {
-			return tried[group[i].address] < tried[group[j].address]
+			return tried[group[i]] < tried[group[j]]
 		})
 	}
 	return all
@@ -7231,12 +7272,12 @@ func (b *muster_addressBook) discover(m muster_message) {
 	if json.Unmarshal(m.raw, &page) != nil || page.LocalToken {
 		return
 	}
-	var found []muster_candidate
+	var found []string
 	for _, wantsVoters := range []bool{true, false} {
 		for _, member := range page.Members {
 			isVoter := member.Role == "master" || member.Role == "voter"
 			if member.State == "alive" && isVoter == wantsVoters && len(found) < muster_discoveredMembers {
-				found = append(found, muster_candidate{member.Address, m.Cluster})
+				found = append(found, member.Address)
 			}
 		}
 	}
@@ -7734,22 +7775,25 @@ func muster_readLogin(name string) (muster_Config, error) {
 }
 
 const (
-	muster_dialTimeout  = 2 * time.Second // for each address
+	muster_dialTimeout  = 2 * time.Second  // for each address
+	muster_patience     = 10 * time.Second // for a node that has accepted the connection, or is still joining a cluster
 	muster_writeTimeout = 30 * time.Second
 
-	muster_pingInterval       = 2 * time.Second // of silence, before each ping
-	muster_unansweredPings    = 2               // end a connection, so that work goes on elsewhere within 10 s
-	muster_uploadBytesPerPing = 250_000         // a ping may wait behind an upload on a link of 1 Mbit/s
-	muster_uploadPings        = 5               // the most that an upload adds: enough for the largest message
+	muster_pingInterval       = 2 * time.Second        // of silence, before each ping
+	muster_pausedAfter        = 500 * time.Millisecond // a ping is this late only if the process was paused
+	muster_unansweredPings    = 2                      // end a connection, so that work goes on elsewhere within 10 s
+	muster_uploadBytesPerPing = 250_000                // a ping may wait behind an upload on a link of 1 Mbit/s
+	muster_uploadPings        = 5                      // the most that an upload adds: enough for the largest message
 )
 
 type muster_connection struct {
 	unansweredBytes int64 // sent since the last read; atomic, and first for its alignment
+	lateAt          int64 // for the reader to wake up, as time since openedAt, or 0; atomic
 	*muster_peer
-	cluster string
-	socket  net.Conn // nil for the pipes of a worker
-	reader  *bufio.Reader
-	frames  chan muster_outgoingFrame
+	openedAt time.Time
+	socket   net.Conn // nil for the pipes of a worker
+	reader   *bufio.Reader
+	frames   chan muster_outgoingFrame
 }
 
 type muster_outgoingFrame struct {
@@ -7757,23 +7801,21 @@ type muster_outgoingFrame struct {
 	written chan error
 }
 
-func muster_openConnection(
-	ctx context.Context, to muster_candidate, access *muster_credentials, handlers map[string]muster_Handler, options []muster_ServeOption,
+func (from *muster_connector) open(
+	ctx context.Context, address string, handlers map[string]muster_Handler, options []muster_ServeOption,
 ) (*muster_connection, error) {
-	ctx, cancel := context.WithTimeout(ctx, muster_dialTimeout)
-	defer cancel()
-	c := &muster_connection{frames: make(chan muster_outgoingFrame)}
+	c := &muster_connection{frames: make(chan muster_outgoingFrame), openedAt: time.Now()}
 	hello := muster_Fields{"type": "hello", "protocol": 1, "role": "client", "version": muster_clusterVersion,
 		"capabilities": muster_withMeta(muster_transactionalCapabilities, options)}
-	if to.cluster != "" {
-		hello["cluster"] = to.cluster
+	if cluster := from.book.pinned(); cluster != "" {
+		hello["cluster"] = cluster
 	}
-	var err error
-	if access == nil {
-		c.socket, err = new(net.Dialer).DialContext(ctx, "tcp", to.address)
-	} else {
-		c.socket, err = access.dial(ctx, to.address)
-		hello["token"] = access.secret
+	plain, err := (&net.Dialer{Timeout: muster_dialTimeout}).DialContext(ctx, "tcp", address)
+	if c.socket = plain; err == nil && from.credentials != nil {
+		hello["token"] = from.credentials.secret
+		if c.socket, err = from.credentials.secure(ctx, plain); err != nil {
+			plain.Close()
+		}
 	}
 	if err != nil {
 		return nil, err
@@ -7781,7 +7823,7 @@ func muster_openConnection(
 	c.muster_peer, c.reader = muster_newPeer(handlers, c.writeFrame), bufio.NewReader(muster_pingingReader{c})
 	go c.writeLoop()
 	greeted := make(chan error, 1)
-	go func() { greeted <- c.greet(hello) }()
+	go func() { greeted <- c.greet(hello, &from.book) }()
 	select {
 	case err = <-greeted:
 	case <-ctx.Done():
@@ -7794,19 +7836,33 @@ func muster_openConnection(
 	return c, nil
 }
 
-func (c *muster_connection) greet(hello muster_Fields) error {
+func (c *muster_connection) greet(hello muster_Fields, book *muster_addressBook) error {
 	c.notify(hello)
 	welcome, err := c.read()
 	if err != nil {
 		return err
 	}
-	c.cluster = welcome.Cluster
 	if err := welcome.failure(); err != nil {
 		return err
 	}
 	var node muster_greeting
 	_ = json.Unmarshal(welcome.raw, &node)
-	return node.checkVersion()
+	if err := node.checkVersion(); err != nil {
+		return err
+	}
+	return book.pin(welcome.Cluster)
+}
+
+func (c *muster_connection) isUsable() bool {
+	if c.isLate(time.Since(c.openedAt)) {
+		c.retire()
+	}
+	return !muster_isClosed(c.retired)
+}
+
+func (c *muster_connection) isLate(age time.Duration) bool {
+	lateAt := time.Duration(atomic.LoadInt64(&c.lateAt))
+	return lateAt > 0 && age > lateAt
 }
 
 func (c *muster_connection) retire() {
@@ -7862,7 +7918,12 @@ type muster_pingingReader struct{ *muster_connection }
 
 func (r muster_pingingReader) Read(buffer []byte) (int, error) {
 	for pings, most := int64(0), int64(muster_unansweredPings); ; pings++ {
-		_ = r.socket.SetReadDeadline(time.Now().Add(muster_pingInterval))
+		now := time.Now()
+		// It stays late: what arrived during a pause does not show that the node is still there.
+		if age := now.Sub(r.openedAt); !r.isLate(age) {
+			atomic.StoreInt64(&r.lateAt, int64(age+muster_pingInterval+muster_pausedAfter))
+		}
+		_ = r.socket.SetReadDeadline(now.Add(muster_pingInterval))
 		count, err := r.socket.Read(buffer)
 		if count > 0 {
 			atomic.StoreInt64(&r.unansweredBytes, 0)
@@ -7936,15 +7997,15 @@ type muster_sharedDial struct {
 }
 
 func (c *muster_connector) ask(
-	ctx context.Context, request muster_Fields, check func(*muster_connection) error,
+	ctx context.Context, request muster_Fields, onMember func(*muster_connection),
 ) (muster_message, error) {
 	for {
 		member, err := c.shared(ctx)
-		if err == nil && check != nil {
-			err = check(member)
-		}
 		if err != nil {
 			return muster_message{}, err
+		}
+		if onMember != nil {
+			onMember(member)
 		}
 		m, err := member.ask(ctx, request)
 		if err != nil && member.isSilentFor(muster_stallTimeout) {
@@ -7988,7 +8049,7 @@ func (c *muster_connector) currentOrDial() (*muster_connection, *muster_sharedDi
 		return &muster_connection{muster_peer: c.worker}, nil, nil
 	case c.invalid != nil:
 		return nil, nil, c.invalid
-	case c.current != nil && !muster_isClosed(c.current.retired):
+	case c.current != nil && c.current.isUsable():
 		return c.current, nil, nil
 	case c.dialing == nil:
 		ctx, cancel := context.WithCancel(context.Background())
@@ -8017,19 +8078,45 @@ func (c *muster_connector) dial(ctx context.Context, handlers map[string]muster_
 	if c.invalid != nil {
 		return nil, c.invalid
 	}
+	for giveUpAt := time.Now().Add(muster_patience); ; {
+		pause, hasFailed := c.book.nextDial()
+		if pause > 0 {
+			muster_sleep(ctx, pause)
+		}
+		member, err := c.dialEach(ctx, hasFailed, handlers, options)
+		c.book.dialed(err)
+		if muster_Code(err) != "NOT_A_MEMBER" || time.Now().After(giveUpAt) {
+			return member, err
+		}
+	}
+}
+
+func (c *muster_connector) dialEach(
+	ctx context.Context, isPatient bool, handlers map[string]muster_Handler, options []muster_ServeOption,
+) (*muster_connection, error) {
 	var failures []string
 	var refusals []*muster_Error
+	isJoining := false
 	candidates := c.book.candidates(c.addresses)
-	for _, candidate := range candidates {
+	for index, address := range candidates {
+		// A busy node queues handshakes, and giving one up wastes its work. But a hung one must not
+		// hold up the addresses after it.
+		timeout := muster_dialTimeout
+		if index == len(candidates)-1 && (isPatient || index == 0) {
+			timeout = muster_patience
+		}
 		if ctx.Err() != nil {
 			break
 		}
-		c.book.markTried(candidate.address)
-		member, err := muster_openConnection(ctx, candidate, c.credentials, handlers, options)
+		c.book.markTried(address)
+		attempt, cancel := context.WithTimeout(ctx, timeout)
+		member, err := c.open(attempt, address, handlers, options)
+		cancel()
 		if err == nil {
 			return member, nil
 		}
-		failures = append(failures, fmt.Sprintf("%s (%v)", candidate.address, err))
+		failures = append(failures, fmt.Sprintf("%s (%v)", address, err))
+		isJoining = isJoining || muster_Code(err) == "NOT_A_MEMBER"
 		if refusal := muster_findError(err); refusal.Code != "" && !refusal.Retryable {
 			refusals = append(refusals, refusal)
 		}
@@ -8038,15 +8125,21 @@ func (c *muster_connector) dial(ctx context.Context, handlers map[string]muster_
 		return nil, muster_contextError(ctx)
 	}
 	for _, refusal := range refusals {
-		if refusal.Code == "PROTOCOL_MISMATCH" { // Waiting for the other members would not help.
+		if muster_isFinalRefusal(refusal) {
 			return nil, &muster_Error{Code: refusal.Code, Message: refusal.Message, Started: new(bool)}
 		}
 	}
 	failure := muster_unreachable(ctx, strings.Join(failures, ", "))
 	if failure.Retryable && len(refusals) == len(candidates) {
 		failure.Code, failure.Retryable = refusals[0].Code, false
+	} else if failure.Retryable && isJoining {
+		failure.Code = "NOT_A_MEMBER"
 	}
 	return nil, failure
+}
+
+func muster_isFinalRefusal(err error) bool {
+	return muster_Code(err) == "PROTOCOL_MISMATCH" || muster_Code(err) == "OTHER_CLUSTER"
 }
 
 func muster_unreachable(ctx context.Context, addresses string) *muster_Error {
@@ -8261,6 +8354,10 @@ func (c *muster_consumer) checkLease() time.Duration {
 	return left
 }
 
+func (c *muster_consumer) checked(ctx context.Context) context.Context {
+	return muster_checkedContext{ctx, func() { c.checkLease() }}
+}
+
 func (c *muster_consumer) abort(reason error) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
@@ -8320,11 +8417,12 @@ func muster_newCredentials(token string, authority []byte) (*muster_credentials,
 	return c, nil
 }
 
-func (c *muster_credentials) dial(ctx context.Context, address string) (net.Conn, error) {
+func (c *muster_credentials) secure(ctx context.Context, plain net.Conn) (net.Conn, error) {
 	// Certificates name members, not hosts, so verify replaces the standard check.
 	config := &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true,
 		VerifyConnection: c.verify}
-	socket, err := (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", address)
+	socket := tls.Client(plain, config)
+	err := socket.HandshakeContext(ctx)
 	// A plain node answers with this alert, for which crypto/tls exports no type.
 	if err != nil && strings.HasSuffix(err.Error(), "tls: handshake failure") {
 		return nil, &muster_Error{Code: "NOT_SECURED", Message: "it is not secured: omit the token", cause: err}
@@ -9429,7 +9527,7 @@ type muster_JobEffects struct {
 }
 
 func (j *muster_Job) hold(c *muster_consumer, running context.Context) {
-	j.Queue, j.consumer, j.state = c.queue, c, muster_newJobRun(running)
+	j.Queue, j.consumer, j.state = c.queue, c, muster_newJobRun(c.checked(running))
 	j.steps = muster_newJobSteps(j)
 }
 
@@ -9851,6 +9949,21 @@ const (
 	muster_defaultTTL  = 10 * time.Second
 	muster_leaseMargin = 200 * time.Millisecond // the most that a jump of the master's clock takes away
 )
+
+type muster_checkedContext struct {
+	context.Context
+	check func()
+}
+
+func (c muster_checkedContext) Done() <-chan struct{} {
+	c.check()
+	return c.Context.Done()
+}
+
+func (c muster_checkedContext) Err() error {
+	c.check()
+	return c.Context.Err()
+}
 
 func muster_Meta(ctx context.Context) json.RawMessage {
 	call, _ := ctx.Value(muster_callKey{}).(muster_servedCall)
@@ -10658,9 +10771,8 @@ type muster_session struct {
 type muster_stateRequest struct {
 	service     string
 	body        muster_Fields
-	wait        time.Duration                  // how long the member may hold it
-	check       func(*muster_connection) error // optional: may reject the member
-	traceparent string                         // optional
+	wait        time.Duration // how long the member may hold it
+	traceparent string        // optional
 }
 
 func (s *muster_session) request(ctx context.Context, r muster_stateRequest) (json.RawMessage, error) {
@@ -10706,12 +10818,7 @@ func (s *muster_session) attempt(ctx context.Context, r muster_stateRequest) (js
 	if r.traceparent != "" {
 		call["traceparent"] = r.traceparent
 	}
-	m, err := s.ask(ctx, call, func(member *muster_connection) error {
-		if used, sentAt = member, time.Now(); r.check != nil {
-			return r.check(member)
-		}
-		return nil
-	})
+	m, err := s.ask(ctx, call, func(member *muster_connection) { used, sentAt = member, time.Now() })
 	failure, now := muster_findError(err), time.Now()
 	if used == nil || muster_isClosed(used.retired) || (err != nil && !failure.Retryable) {
 		return m.Body, err

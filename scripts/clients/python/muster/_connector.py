@@ -103,9 +103,11 @@ class Connector:
         failures: list[str] = []
         refusals: list[ClusterError] = []
         candidates = self._candidates()
-        # A busy node queues handshakes, and giving one up wastes its work.
-        each_s = PATIENCE_S if self._pause_s or len(candidates) == 1 else DIAL_S
+        # A busy node queues handshakes, and giving one up wastes its work. But a hung one must not
+        # hold up the addresses after it.
+        last_s = PATIENCE_S if self._pause_s or len(candidates) == 1 else DIAL_S
         for address in candidates:
+            each_s = last_s if address == candidates[-1] else DIAL_S
             if failures and not deadline.remaining:
                 break
             deadline.check()
