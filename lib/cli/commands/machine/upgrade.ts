@@ -142,7 +142,9 @@ function allHosts(cluster: Cluster, { hosts, missing }: Inventory): readonly Hos
 
 async function checkVersions(cluster: Cluster, software: readonly Software[]): Promise<void> {
   const versions = await cluster.versions();
-  const passwords = await passwordProblems(cluster, [...versions.values()]);
+  const passwords = cluster.session.args.isOn("force")
+    ? []
+    : await passwordProblems(cluster, [...versions.values()]);
   const isChosen = cluster.session.args.text("package") !== undefined;
   refuse(
     software.flatMap(({ host, muster: { version } }) => {

@@ -43,9 +43,8 @@ export function operateProject(
       }
     }
     // A restart starts a stopped project too.
-    const wasStopped = run.apps.every(({ placement }) =>
-      placement.every(({ wanted }) => wanted === 0)
-    );
+    const wasStopped = apps.length > 0 &&
+      apps.every(({ placement }) => placement.every(({ wanted }) => wanted === 0));
     if (op === "start" || (op === "restart" && wasStopped)) await operateSchedules(run, "start");
     if (skipped.length > 0) throw skipped[0];
     return op === "stop" ? `stopped until muster start --project ${project}` : DONE[op];

@@ -50,7 +50,12 @@ Deno.test("the client creates, lists and revokes tokens", async () => {
 
 Deno.test("an upgrade names a live password that is only a variable's name", async () => {
   using world = await DeployWorld.of([["--deploys"]]);
-  const env = { ADMIN_PASSWORD: "${ADMIN_PASSWORD}", FORMAT: "${LEVEL}", TOKEN: "pa$$WORD" };
+  const env = {
+    ADMIN_PASSWORD: "${ADMIN_PASSWORD}",
+    FORMAT: "${LEVEL}",
+    URL: "http://u:pw@127.0.0.1:${API_PORT}/",
+    TOKEN: "pa$$WORD",
+  };
   assertRun(await world.deploy({ version: "v1" }, { env, literalEnv: Object.keys(env) }), 0);
   await withCluster(world, async (cluster) => {
     const problems = await passwordProblems(cluster, ["0.8.0"]);
