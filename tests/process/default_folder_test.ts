@@ -1,5 +1,7 @@
 /** Nodes with a fixed port and no `--data`. */
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
+import { ClusterError } from "../../lib/base/core/mod.ts";
+import { makeStateDirectory } from "../../lib/base/io/disk/mod.ts";
 import { afterTest } from "../support/after_test.ts";
 import { Child, MAIN } from "../support/child.ts";
 import { freePort } from "../support/free_ports.ts";
@@ -71,12 +73,21 @@ Deno.test("a node that cannot write stays in memory, and says why", async () => 
 });
 
 Deno.test("a state directory that others can write to is refused", async () => {
-  await inFolder(async (home) => {
+  await inFolder((home) => {
     const env = ownState(home);
-    Deno.mkdirSync(`${env["XDG_STATE_HOME"]}/muster`, { recursive: true });
-    Deno.chmodSync(`${env["XDG_STATE_HOME"]}/muster`, 0o777);
-    const { err } = await start(env, [...FOUND, `--myport=${freePort()}`]).ended();
-    assertStringIncludes(err, "other users can write to it");
+    const port = freePort();
+    const root = `${env["XDG_STATE_HOME"]}/muster`;
+    Deno.mkdirSync(`${root}/${port}`, { recursive: true, mode: 0o755 });
+    for (const open of [root, `${root}/${port}`]) {
+      Deno.chmodSync(open, 0o777);
+      assertThrows(
+        () => makeStateDirectory(String(port), (name) => env[name]),
+        ClusterError,
+        "other users can write to it",
+      );
+      Deno.chmodSync(open, 0o755);
+    }
+    return Promise.resolve();
   });
 });
 

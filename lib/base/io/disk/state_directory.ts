@@ -32,6 +32,8 @@ export function makeStateDirectory(
   } catch (error) {
     return { obstacle: `cannot create ${path}: ${diskMessageOf(error)}` };
   }
+  // Where the user is unknown, this tells another user's directory: it must be open to be usable.
+  checkOwner(path);
   return { path };
 }
 
