@@ -282,7 +282,7 @@ export class FailoverClient implements AsyncDisposable {
    */
   call(request: OutgoingRequest): Promise<Json> {
     const { timeoutMs = this.defaultTimeoutMs ?? CALL_TIMEOUT_MS, signal } = request;
-    const fate: CallFate = { isUnstarted: true };
+    const fate: CallFate = request.fate ?? { isUnstarted: true };
     // A stream has no deadline, but does not look for a member forever.
     const openBy = request.pipe && this.#ports.clock.now() + CALL_TIMEOUT_MS;
     // `details.tries` means that the member has already retried on others, so its error is final.

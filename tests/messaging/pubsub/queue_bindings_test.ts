@@ -1,5 +1,8 @@
 import { assertEquals, assertLess, assertMatch } from "@std/assert";
+import { parseAddress } from "../../../lib/base/core/mod.ts";
+import { connectTo } from "../../../lib/messaging/client/cluster_client.ts";
 import { SimulatedCluster } from "../../cli/simulated_cluster.ts";
+import { portsOf } from "../../support/simulation/mod.ts";
 import { SimCluster } from "../../sim/sim_cluster.ts";
 import { failureOf } from "../../support/local_cluster.ts";
 
@@ -143,6 +146,36 @@ Deno.test("an event that waits for a quorum does not hold up other topics", asyn
   await world.run(10);
   await world.complete(node.publish("free"), 200, "a free topic");
   assertEquals((await run(refused)).code, "NO_QUORUM");
+});
+
+Deno.test("a client's events keep their order while it reconnects", async () => {
+  const cluster = await SimCluster.of(1, 1, { isDurable: true });
+  const { world } = cluster;
+  const run = <T>(promise: Promise<T>) => world.complete(promise, 60_000, "a step");
+  const { node, process } = cluster.member(1);
+  await run(node.queue("q").create({ topics: ["bound"] }));
+  const ports = portsOf(world.boot(9));
+  const connect = () => connectTo(ports, [parseAddress(node.address)], 10_000);
+  const clients = [];
+  for (let count = 0; count < 12; count++) clients.push(await run(connect()));
+  process.kill();
+  await world.run(10);
+  for (const body of [1, 2]) {
+    for (const [at, client] of clients.entries()) client.publish("bound", [at, body]);
+    await world.run(80);
+  }
+  const restarted = await cluster.start(1);
+  await run(Promise.all(clients.map((client) => client.flush())));
+  const { jobs } = await run(
+    restarted.node.call<{ jobs: { body: { body: number[] } }[] }>("muster.queue", {
+      op: "peek",
+      queue: "q",
+      limit: 100,
+    }),
+  );
+  const seen = clients.map((): unknown[] => []);
+  for (const { body: { body: [at, body] } } of jobs) seen[at!]!.push(body);
+  assertEquals(seen, clients.map(() => [1, 2]));
 });
 
 Deno.test("an awaited publish survives the exit of the node that made it", async () => {

@@ -46,6 +46,8 @@ export interface EventSender {
   readonly send: (publication: Publication) => Promise<unknown>;
   /** Times the wait for a request that is held up. */
   readonly clock: Clock;
+  /** Whether the newest request of plain events still waits for a connection. */
+  isUnsent?(): boolean;
   /** If the member is this process: resolves when the events so far have left it. */
   handedOver?(): Promise<void> | undefined;
 }
@@ -192,13 +194,16 @@ export class Publisher {
    * Resolves when the member has a request. Its answer may wait for queues, which must not hold up
    * other topics: the answer to an empty request behind it says as much.
    */
-  async #arrival({ done, timeoutMs }: Pending): Promise<void> {
+  async #arrival(request: Pending): Promise<void> {
+    const { done, timeoutMs } = request;
     const { promise, resolve } = Promise.withResolvers<boolean>();
     const timer = this.#sender.clock.setTimer(HELD_UP_MS, () => resolve(true));
     void done.promise.then(() => resolve(false));
     const isHeldUp = await promise;
     timer.cancel();
     if (!isHeldUp) return;
+    // While both wait for a connection, the empty request could overtake it.
+    if (this.#sender.isUnsent?.()) return await this.#arrival(request);
     const probe = this.#sender.send({ events: [], isAwaited: false, timeoutMs });
     await Promise.race([done.promise, probe.catch(() => done.promise)]);
   }

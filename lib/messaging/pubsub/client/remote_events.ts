@@ -6,7 +6,12 @@ import {
   type Ports,
   retry,
 } from "../../../base/core/mod.ts";
-import { type OutgoingRequest, PUBLISH_SERVICE, SUBSCRIBE_SERVICE } from "../../../base/rpc/mod.ts";
+import {
+  type CallFate,
+  type OutgoingRequest,
+  PUBLISH_SERVICE,
+  SUBSCRIBE_SERVICE,
+} from "../../../base/rpc/mod.ts";
 import { openStream, type Stream } from "../../../base/streams/mod.ts";
 import { Batch, type EventRun, expand, type Loss, RESYNC_MS, SYNC_MS } from "../fanout/mod.ts";
 import type { EventTransport, FeedRequest } from "./event_client.ts";
@@ -23,13 +28,18 @@ export function remoteEvents(
   { clock, random }: Pick<Ports, "clock" | "random">,
   client: MemberCaller,
 ): EventTransport {
+  /** Of the newest request of plain events. */
+  let newest: CallFate | undefined;
   return {
     clock,
+    isUnsent: () => newest?.isUnstarted === true,
     send({ events, isAwaited, timeoutMs, traceparent }) {
       const text = `{"wait":${isAwaited},"events":${Batch.of(events).text}}`;
       const body = new EncodedJson(text) as unknown as Json;
       const service = PUBLISH_SERVICE;
-      return client.call({ service, body, timeoutMs, traceparent });
+      const fate = { isUnstarted: true };
+      if (!isAwaited && events.length > 0) newest = fate;
+      return client.call({ service, body, timeoutMs, traceparent, fate });
     },
     async open(request, signal) {
       const open = (): Promise<Feed> => openFeed(client, request, signal);
