@@ -117,6 +117,7 @@ const CASES: Record<string, (create: Create) => Promise<void>> = {
       await q.settle(await next(), "dead");
       // A queue that asks for `unique` alone wants the next job once one has ended.
       const isKept = !("unique" in options);
+      await q.ask("create", { options: { keepIds: isKept } });
       assertEquals((await put()).map((id, at) => id === ids[at]), [isKept, isKept, false, false]);
       const job = await next();
       const then = { jobs: [{ queue: q.name, body: 0, id: job.body as string }] };

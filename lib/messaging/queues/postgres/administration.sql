@@ -50,8 +50,8 @@ begin
   select * into _q from queues where name = _r->>'queue' and not deleted for key share;
   if found then
     perform refuse('QUEUE_EXISTS', format('Queue "%1$s" exists with %2$s %3$s; change it with: muster queue alter %1$s',
-      _q.name, key, coalesce(_q.options->key, 'null')))
-    from jsonb_each(_r->'options') where value <> coalesce(_q.options->key, 'null');
+      _q.name, key, existing))
+    from jsonb_each(_r->'options'), coalesce(('{"keepIds":false}' || _q.options)->key, 'null') existing where value <> existing;
     return _q;
   end if;
   if (select count(*) from queues where not deleted) >= 1024 then

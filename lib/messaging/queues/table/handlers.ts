@@ -195,8 +195,9 @@ export function checkOptions(
 
 function create(catalog: Catalog, command: Stamped<"create">): object {
   const { queue: name, options: given = {}, principal: definer = null } = command;
-  const existing = catalog.queues.get(name)?.record.options;
-  if (existing !== undefined) {
+  const stored = catalog.queues.get(name)?.record.options;
+  if (stored !== undefined) {
+    const existing = { keepIds: false, ...stored };
     const names = Object.keys(given) as (keyof QueueOptions)[];
     const other = names.find((option) =>
       !jsonEquals(existing[option] ?? null, given[option] as Json)

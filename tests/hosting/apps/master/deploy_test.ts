@@ -19,7 +19,7 @@ const THREE = [ACCEPTS, ACCEPTS, ACCEPTS];
 Deno.test("a deploy installs everywhere, migrates once, and is undone by rollback and undeploy", async () => {
   using world = await DeployWorld.of([ACCEPTS, ACCEPTS, []]);
   const declared = (attempts: number, schedule: string) => ({
-    queues: { [`for-${schedule}`]: {}, mail: attempts > 0 ? { attempts } : {} },
+    queues: { [`for-${schedule}`]: {}, mail: attempts > 0 ? { attempts, unique: true } : {} },
     schedules: { [schedule]: { everyMs: 1_000, overlap: "allow", queue: `for-${schedule}` } },
   });
   const json = async (...args: string[]) => JSON.parse(await world.succeed(...args, "--json"));
@@ -48,8 +48,8 @@ Deno.test("a deploy installs everywhere, migrates once, and is undone by rollbac
   await world.succeed("queue", "alter", "mail", "--history", "1h");
   assertRun(await world.deploy({ version: "v2" }, declared(7, "two")), 0, "for-one is no longer");
   assertEquals([world.running, await schedules()], ["1:v2 2:v2", ["two"]]);
-  const { attempts, historyMs } = (await json("queue", "show", "mail")).options;
-  assertEquals([attempts, historyMs], [7, 3_600_000]);
+  const { attempts, historyMs, keepIds } = (await json("queue", "show", "mail")).options;
+  assertEquals([attempts, historyMs, keepIds], [7, 3_600_000, false]);
   await world.succeed("queue", "show", "for-one");
 
   assertRun(await world.run("rollback", "shop"), 0, "release 1 is live");
