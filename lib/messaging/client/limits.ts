@@ -9,7 +9,7 @@ export const CLIENT_SILENCE_MS = 6_000;
 export const UPLOAD_BYTES_PER_PING = 250_000;
 /** Pings that an upload may add: at 1 Mbit/s, the largest frame has arrived by then. */
 export const UPLOAD_PINGS = 5;
-/** Milliseconds by which a check for silence is late only if this process was paused. */
+/** Milliseconds of a late check for silence that mean a pause: a busy process is less late. */
 export const PAUSED_MS = 500;
 /** Milliseconds after the first failed dial: a node that restarts is soon back. */
 export const REDIAL_FIRST_PAUSE_MS = 50;

@@ -116,6 +116,10 @@ export class MemberConnection {
   connected(giveUpAt: Millis = Infinity, signal?: AbortSignal): Promise<Client> {
     if (this.#isClosed) throw closedError();
     if (this.#client?.wasPaused === false) return Promise.resolve(this.#client);
+    // A caller that cannot wait for the next dial learns the cause while it still has time.
+    if (this.#outage !== undefined && this.#outage.dialAt >= giveUpAt) {
+      return Promise.reject(this.#outage.error);
+    }
     const connecting = this.#connecting ??= this.#reconnect()
       .finally(() => this.#connecting = undefined);
     return new Promise((resolve, reject) => {
