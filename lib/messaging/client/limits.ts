@@ -13,8 +13,8 @@ export const UPLOAD_PINGS = 5;
 export const PAUSED_MS = 500;
 /** Milliseconds after the first failed dial: a node that restarts is soon back. */
 export const REDIAL_FIRST_PAUSE_MS = 50;
-/** The factor by which that pause grows: it stays near a quarter of the outage so far. */
-export const REDIAL_GROWTH = 1.25;
+/** Percent by which that pause grows: it stays near a quarter of the outage so far. */
+export const REDIAL_GROWTH_PERCENT = 25;
 /** Milliseconds to which it grows: well within the default timeout of a call. */
 export const REDIAL_LONGEST_PAUSE_MS = 2_000;
 /** Member addresses that a client keeps for failover: more are unlikely to fail at once. */
