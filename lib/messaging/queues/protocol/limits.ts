@@ -20,9 +20,9 @@ export const BATCH_JOBS = 1_000;
 export const JOB_BATCH_BYTES = 524_288;
 /** Milliseconds of the longest delay, TTL, backoff or interval: 366 days. */
 export const MAX_DELAY_MS = 31_622_400_000;
-/** The earliest plausible time, in 1973. Times in seconds stay below it until the year 5138. */
+/** Milliseconds of the earliest plausible time, in 1973: times in seconds stay below it. */
 export const EARLIEST_TIME_MS = 1e11;
-/** The latest plausible time, in 5138. Times in microseconds have been above it since 1973. */
+/** Milliseconds of the latest plausible time, in 5138: times in microseconds are above it. */
 export const LATEST_TIME_MS = 1e14;
 /** Milliseconds of the longest run timeout or lease: a day. */
 export const MAX_RUN_MS = 86_400_000;

@@ -11,7 +11,8 @@ export function daemons(programs: Record<string, JsonObject>): JsonObject {
 
 /** The machine of each process of such a daemon. */
 export function copiesOf(world: DeployWorld, name: string): number[] {
-  return world.started.filter(({ env, isRunning }) => isRunning && env["NAME"] === name)
+  return world.started.filter((each) => each.name === "app" && each.isRunning)
+    .filter(({ env }) => env["NAME"] === name)
     .map(({ machine }) => machine).sort();
 }
 
