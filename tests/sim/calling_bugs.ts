@@ -62,7 +62,7 @@ export const CALLING_BUGS: Readonly<Record<string, CallingBug>> = {
     },
   },
   "a breaker counts the first ten seconds and no others": {
-    scenario: "a member that fails fast",
+    scenario: "the only member loses its calls",
     alter: () => {
       const { failed } = CircuitBreaker.prototype;
       CircuitBreaker.prototype.failed = function (evidence, sentAt, now) {
@@ -72,7 +72,7 @@ export const CALLING_BUGS: Readonly<Record<string, CallingBug>> = {
     },
   },
   "a half-open breaker lets every call through": {
-    scenario: "a member that fails fast",
+    scenario: "the only member loses its calls",
     alter: () => {
       const { sent } = CircuitBreaker.prototype;
       CircuitBreaker.prototype.sent = () => {};

@@ -21,6 +21,48 @@ const WELL_MS: Millis = 70_000;
 /** A story with promises, played with one seed. */
 type Scenario = (seed: number) => Promise<CallingWorld>;
 
+/** One of the members that offer a service fails every call for half a minute. */
+async function failingFast(
+  seed: number,
+  offering: number,
+  code: "HANDLER_FAILED" | "WORKER_LOST",
+): Promise<CallingWorld> {
+  const world = await CallingWorld.of(offering + 1, seed);
+  const { cluster } = world;
+  const [caller, ...serving] = cluster.running as [SimMember, ...SimMember[]];
+  let isIll = false;
+  const [ill] = sample(world.random, serving, 1) as [SimMember];
+  for (const member of serving) {
+    world.offer(member, "work", () => {
+      if (isIll && member === ill) throw new ClusterError(code, "on purpose");
+      return takes(world, member, 20);
+    });
+  }
+  await cluster.world.run(500);
+  let isOver = false;
+  const call = () => {
+    if (isOver) return;
+    cluster.world.after(5, call);
+    void world.call(caller, "work");
+  };
+  call();
+  await cluster.world.run(12_000);
+  isIll = true;
+  await cluster.world.run(10_000);
+  const before = world.calls.length;
+  await cluster.world.run(20_000);
+  const tried = servedBy(world.calls.slice(before), ill);
+  promise(tried > 0 && tried <= 5, `it gets ${tried} calls in 20 s`);
+  isIll = false;
+  await cluster.world.run(60_000);
+  const after = world.calls.length;
+  await cluster.world.run(2_000);
+  promise(servedBy(world.calls.slice(after), ill) > 50, "it is well, and gets no calls");
+  isOver = true;
+  await world.finish();
+  return world;
+}
+
 /** Nodes that call each other: what callers are told is true, and nothing is done twice. */
 export const CALLING_SCENARIOS: Readonly<Record<string, Scenario>> = {
   /**
@@ -110,42 +152,10 @@ export const CALLING_SCENARIOS: Readonly<Record<string, Scenario>> = {
    * After a while one member fails whatever it is asked, at once, and so has the least to do: it
    * gets a trial now and then, and nothing else, until it is well.
    */
-  async "a member that fails fast"(seed) {
-    const world = await CallingWorld.of(4, seed);
-    const { cluster } = world;
-    const [caller, ...serving] = cluster.running as [SimMember, ...SimMember[]];
-    let isIll = false;
-    const [ill] = sample(world.random, serving, 1) as [SimMember];
-    for (const member of serving) {
-      world.offer(member, "work", () => {
-        if (isIll && member === ill) throw new ClusterError("HANDLER_FAILED", "on purpose");
-        return takes(world, member, 20);
-      });
-    }
-    await cluster.world.run(500);
-    let isOver = false;
-    const call = () => {
-      if (isOver) return;
-      cluster.world.after(5, call);
-      void world.call(caller, "work");
-    };
-    call();
-    await cluster.world.run(12_000);
-    isIll = true;
-    await cluster.world.run(10_000);
-    const before = world.calls.length;
-    await cluster.world.run(20_000);
-    const tried = servedBy(world.calls.slice(before), ill);
-    promise(tried > 0 && tried <= 5, `it gets ${tried} calls in 20 s`);
-    isIll = false;
-    await cluster.world.run(60_000);
-    const after = world.calls.length;
-    await cluster.world.run(2_000);
-    promise(servedBy(world.calls.slice(after), ill) > 50, "it is well, and gets no calls");
-    isOver = true;
-    await world.finish();
-    return world;
-  },
+  "a member that fails fast": (seed) => failingFast(seed, 3, "HANDLER_FAILED"),
+
+  /** Calls have nowhere else to go, so only the circuit breaker spares the member. */
+  "the only member loses its calls": (seed) => failingFast(seed, 1, "WORKER_LOST"),
 
   /** Three members call what eight others offer: each of those has its share. */
   async "three callers of eight"(seed) {

@@ -4,7 +4,7 @@ import type { Millis } from "../machine.ts";
 const FAILURES = 3;
 /** Calls that a failing instance skips for each one that has succeeded elsewhere meanwhile. */
 const SKIPS_PER_SUCCESS = 4;
-/** Calls that it skips at most, so that its trials fail 0.4 % of all calls. */
+/** Calls that it skips at most. Its trials are then also `LONGEST_REST_MS` apart. */
 const MOST_SKIPS = 256;
 /** Milliseconds after which a few successes elsewhere allow a trial, for callers that are slow. */
 const SLOW_TRIAL_MS = 30_000;
@@ -24,6 +24,8 @@ interface Streak {
   /** When it began to fail, or its last trial was sent. */
   triedAt: Millis;
   restMs: Millis;
+  /** Whether its last trial has set `skips` to the most. */
+  isRare?: boolean;
 }
 
 /**
@@ -83,6 +85,7 @@ export class FailureStreaks<Instance> {
     if (streak === undefined) return;
     const earned = Math.min(MOST_SKIPS, SKIPS_PER_SUCCESS * streak.successes);
     streak.skips = Math.max(1, streak.skips, earned);
+    streak.isRare = streak.skips === MOST_SKIPS;
     streak.successes = 0;
     streak.triedAt = now;
     streak.restMs = Math.min(LONGEST_REST_MS, 2 * streak.restMs);
@@ -118,8 +121,9 @@ export class FailureStreaks<Instance> {
   }
 }
 
-function isDue({ skips, successes, triedAt }: Streak, now: Millis): boolean {
-  return skips === 0 || (successes >= SLOW_TRIAL_SUCCESSES && now >= triedAt + SLOW_TRIAL_MS);
+function isDue({ skips, successes, triedAt, isRare }: Streak, now: Millis): boolean {
+  if (skips === 0) return !isRare || now >= triedAt + LONGEST_REST_MS;
+  return successes >= SLOW_TRIAL_SUCCESSES && now >= triedAt + SLOW_TRIAL_MS;
 }
 
 function restEnd({ triedAt, restMs }: Streak): Millis {
