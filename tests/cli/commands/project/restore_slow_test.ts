@@ -1,5 +1,5 @@
 /** Interrupts the restore of a project while restic downloads, on a real node. */
-import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import { assertEquals, assertMatch } from "@std/assert";
 import { existsSync } from "node:fs";
 import { BackupSite, NEEDS_RESTIC } from "../../../hosting/backups/backup_site.ts";
 import { startProgram } from "../../../support/cli_harness.ts";
@@ -109,17 +109,26 @@ Deno.test(
         assertMatch(await site.ok(`${RESTORE} --dry-run --at ${first.startedAt}`), /^Continuing/m);
         await site.fails(`${RESTORE} --dry-run --at ${second.startedAt}`, /to start over/);
       });
-      await t.step("a backup that begins during the restore lacks the volumes", async () => {
-        let running;
-        {
-          using upload = hold(site, "backup");
-          running = site.run("backups run");
-          await upload.reached();
-          await site.ok(`${RESTORE} --cancel --yes`);
-        }
-        const { out, err } = await running;
-        assertMatch(out + err, /its project is being restored/);
-        assertNotMatch(await site.ok("backups run"), /being restored/);
-      });
+      await t.step(
+        "a backup that begins during the restore lacks the volumes, and is repeated",
+        async () => {
+          let running;
+          {
+            using upload = hold(site, "backup");
+            running = site.run("backups run");
+            await upload.reached();
+            await site.ok(`${RESTORE} --cancel --yes`);
+          }
+          // The end of the restore has overtaken that run, so another has followed it.
+          assertMatch((await running).out, /is complete/);
+          const [during, after] = JSON.parse(await site.ok("backups list --json")).runs
+            .toSorted((a: { startedAt: number }, b: { startedAt: number }) =>
+              a.startedAt - b.startedAt
+            )
+            .slice(-2);
+          assertMatch(JSON.stringify(during.missed), /web\/files/);
+          assertEquals(after.missed, []);
+        },
+      );
     }),
 );
