@@ -42,6 +42,7 @@ async function recordingCluster() {
     const name = ada.members.find(({ id }) => id === node)?.name;
     // These differ by design: who asks, how a repetition is recognized, and the size of a batch.
     const { user: _user, requestId: _id, limit: _limit, ...fields } = Object(body) as JsonObject;
+    if ("sharedAt" in fields) fields["sharedAt"] = "the time of the order";
     if (fields["op"] === "ps") {
       if (name === state.silent) return Promise.reject(new ClusterError("TIMEOUT", "It is slow"));
       return Promise.resolve({ programs: [{ program: "x", services: [], workers: [] }] });
