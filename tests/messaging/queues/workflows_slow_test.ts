@@ -137,7 +137,7 @@ Deno.test("the loser of a race takes no cancellation and no signal from a later 
   assertEquals((await wait(cancelled)).details?.["state"], "cancelled");
 });
 
-Deno.test("a job does not park while its handler saves or reports progress", async () => {
+Deno.test("a job does not park while its handler saves, logs or reports progress", async () => {
   const { world, wait, queue, work, run } = await withQueue({}, 3);
   // As in a real event loop, promises settle before the next timer.
   const step = world.step.bind(world);
@@ -148,6 +148,7 @@ Deno.test("a job does not park while its handler saves or reports progress", asy
   work(async (job) => {
     const ask = async () => {
       await job.progress("asking");
+      await job.log("asking");
       await job.step("ask", () => queue.signal(job.id, "answer"));
     };
     await Promise.all([job.waitFor("answer"), ask()]);

@@ -50,7 +50,7 @@ export class JobRun {
   #isClosed = false;
   /** Whether the run has parked, and its handler has done nothing since. */
   #isParked = false;
-  /** The handler's own saves and progress reports that are in flight. */
+  /** The handler's own saves, log lines and progress reports that are in flight. */
   #saves = 0;
 
   /** `end` is called if the run must end although its handler has not. */

@@ -156,7 +156,8 @@ export class JobSteps {
   /** See `Job.log`. */
   log(message: string): Promise<void> {
     const isReplaying = this.#replaysUntil !== undefined && !this.#hasRunStep;
-    return isReplaying || this.run.isClosed ? Promise.resolve() : this.#writer.log(message);
+    if (isReplaying || this.run.isClosed) return Promise.resolve();
+    return this.run.during(this.#writer.log(message));
   }
 
   /** The handler has ended, so the run no longer parks. */
