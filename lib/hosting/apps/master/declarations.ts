@@ -66,10 +66,11 @@ export async function declare(
     const defaults = earlier.map((option) => [option, fallback[option] ?? null]);
     const options = { ...Object.fromEntries(defaults), ...given };
     const what = `queue ${queue}`;
-    // An option that the file now sets has turned this default off.
-    if (!keepIds && keepsIdsByDefault(before?.queues[queue])) {
+    // This default depends on other options. A queue from before `keepIds` stays without it.
+    const former = before?.queues[queue];
+    if (former !== undefined && keepIds !== keepsIdsByDefault(former)) {
       const shown = await execute(what, { op: "show", queue }, "QUEUE_NOT_FOUND");
-      if (shown?.options.keepIds) options.keepIds ??= false;
+      if (shown?.options.keepIds !== undefined) options.keepIds ??= fallback.keepIds;
     }
     const withHistory = { historyMs: DEFAULT_HISTORY_MS, ...options };
     if (await execute(what, { op: "create", queue, options: withHistory }, "QUEUE_EXISTS")) {

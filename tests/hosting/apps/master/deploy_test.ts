@@ -54,7 +54,8 @@ Deno.test("a deploy installs everywhere, migrates once, and is undone by rollbac
 
   assertRun(await world.run("rollback", "shop"), 0, "release 1 is live");
   assertEquals([world.running, await schedules()], ["1:v1 2:v1", ["one"]]);
-  assert((await json("queue", "show", "mail")).options.attempts !== 7);
+  const restored = (await json("queue", "show", "mail")).options;
+  assertEquals([restored.attempts === 7, restored.keepIds], [false, true]);
   assertEquals([world.ran("install", "v1").length, world.ran("migrate", "v1").length], [2, 1]);
   assertRun(
     await world.run("rollback", "shop"),
