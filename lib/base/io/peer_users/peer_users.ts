@@ -51,7 +51,7 @@ export class PeerUsers {
   }
 }
 
-/** This process's user is whoever has its own end, so no permission is needed to know that. */
+/** The row of this process's own end names its user, so no permission is needed to know that. */
 function usersIn(rows: readonly SocketRow[]): (ends: ConnectionEnds) => PeerUser {
   const sockets = Map.groupBy(rows, ({ local, remote }) => `${local} ${remote}`);
   return (ends) => {

@@ -48,6 +48,10 @@ export function programHandle(
     const stored = given === "reload" ? undefined : orders.record(name, given === "stop", sharedAt);
     // A slow disk must not delay the stop, only its answer.
     await order(given).finally(() => stored);
+    const failure = await stored;
+    if (typeof failure !== "string" || given === "restart") return;
+    const message = `The ${given} of ${name} holds only until this node restarts. ${failure}`;
+    throw new ClusterError("STORE_FAILED", message);
   };
   return {
     order,

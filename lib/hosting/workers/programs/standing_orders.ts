@@ -93,8 +93,12 @@ export class StandingOrders {
     void this.#save();
   }
 
-  /** Stores an order. If it is for all members, `sharedAt` is when the operator gave it. */
-  async record(program: string, isStopped: boolean, sharedAt?: number): Promise<void> {
+  /**
+   * Stores an order. If it is for all members, `sharedAt` is when the operator gave it.
+   *
+   * @returns why the disk did not take it, if so.
+   */
+  async record(program: string, isStopped: boolean, sharedAt?: number): Promise<string | void> {
     const entry = this.#entries.get(program);
     if (entry === undefined) return;
     const at = Math.max(entry.at, sharedAt ?? this.#node.ports.clock.wallTime());
@@ -103,7 +107,7 @@ export class StandingOrders {
       ? entry.shared
       : { program, isStopped, at: Math.max(sharedAt, (entry.shared?.at ?? 0) + 1) };
     this.#entries.set(program, { ...entry, isStopped, at: Math.max(at, shared?.at ?? 0), shared });
-    await this.#save();
+    return await this.#save();
   }
 
   /** Forgets an owner's programs, except those that it has now and those that will return. */
@@ -161,11 +165,11 @@ export class StandingOrders {
     }
   }
 
-  async #save(): Promise<void> {
+  async #save(): Promise<string | void> {
     if (this.#disk === undefined || this.#node.phase === "stopped") return;
     const { files, directory } = this.#disk;
     const path = `${directory}/${FILE}`;
-    await this.#writes.run(async () => {
+    return await this.#writes.run(async () => {
       const bytes = new TextEncoder().encode(JSON.stringify([...this.#entries]));
       await files.remove(`${path}.new`);
       await files.create(`${path}.new`, 0o600, [bytes]);
@@ -174,8 +178,9 @@ export class StandingOrders {
     }).catch((error) => this.#warn("Cannot store which programs are stopped", error));
   }
 
-  #warn(what: string, error: unknown): void {
+  #warn(what: string, error: unknown): string {
     const message = `${what}: ${diskMessageOf(error)}`;
     this.#node.events.emit({ event: "warning", code: "STORE_FAILED", message });
+    return message;
   }
 }

@@ -52,7 +52,7 @@ testRows([
     },
   },
   {
-    name: "a deployed volume keeps its owner, whoever deploys it",
+    name: "a deployed volume keeps its owner, also if another user deploys it",
     ...OWNED,
     liveFiles: { "shop-web": { volumes: { "dir-files": { path: "/files", owner: "33:33" } } } },
     fields: { [OWNER]: "33:33" },

@@ -211,3 +211,15 @@ Deno.test("a member that was cut off follows a stop of a program of --services",
   await assertNoStart(world, () => world.reboot(1));
   assertEquals((await world.succeed("ps")).match(/stopped/g)?.length, 3);
 });
+
+Deno.test("a stop that cannot be stored takes effect, but fails", async () => {
+  using world = await DeployWorld.of([["--deploys"]]);
+  assertRun(await world.deploy({ version: "v1" }), 0);
+  world.machines.fileSystem(1).readOnly = "/data1/orders.json";
+  assertRun(await world.run("restart", "shop/app"), 0);
+  assertRun(await world.run("stop", "shop/app"), 1, "only until this node restarts");
+  assertEquals(world.running, "");
+  world.machines.fileSystem(1).readOnly = undefined;
+  await world.succeed("stop", "shop/app");
+  await assertNoStart(world, () => world.reboot(1, ["--deploys"]));
+});
