@@ -27,6 +27,8 @@ export const FRAME_BYTES = 1_048_576;
 export const WRITE_CHUNK_BYTES = 262_144;
 /** Levels of nesting of a message: deeper JSON could overflow the stack. */
 export const MESSAGE_DEPTH = 64;
+/** Bytes of JSON from which a value may be carried as text: a smaller one is as cheap to parse. */
+export const CARRIED_BYTES = 1_024;
 /** Bytes queued on a connection before back-pressure applies: one whole frame. */
 export const LINK_HIGH_WATER_BYTES = 1_048_576;
 /** Bytes queued at which a connection is broken: its sender has ignored back-pressure. */

@@ -16,7 +16,7 @@
  * | the IO interfaces: network, disk, processes, SQL    | `ports/`                          |
  * | retries, timers, signals, limits on rates and tasks | `waiting/`                        |
  * | queues, bounded maps, counts, streaks of failures   | `collections/`                    |
- * | JSON: checks, pointers, listings in pages           | `json/`                           |
+ * | JSON: checks, carried values, pointers, listings    | `json/`                           |
  * | validating requests                                 | `shapes/`                         |
  * | members' names, tags, states and capabilities       | `members/`                        |
  * | hiding secrets in messages and output               | `masking/`                        |
@@ -44,6 +44,7 @@ export * from "./collections/priority_queue.ts";
 export * from "./collections/renewed_map.ts";
 export * from "./collections/rolling_counts.ts";
 export * from "./collections/sum.ts";
+export * from "./json/canonical_json.ts";
 export * from "./json/encoded_json.ts";
 export * from "./json/json.ts";
 export * from "./json/json_fault.ts";

@@ -323,7 +323,8 @@ export class TcpLink implements Link {
     try {
       if (isUnfinished) return this.#parser.goOn();
       for (let frames = 1; this.#state === "open" && !this.#isPaused; frames++) {
-        const messages = this.#parser.next(this.#decoder, this.#encoder.batch);
+        const carrier = this.#handler?.carrier;
+        const messages = this.#parser.next(this.#decoder, this.#encoder.batch, carrier);
         if (messages === undefined) {
           return !this.#parser.isUnfinished && (this.#slice.isQuiet || !this.#slice.isOver);
         }

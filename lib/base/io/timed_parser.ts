@@ -1,5 +1,12 @@
-import type { Millis } from "../core/mod.ts";
-import { type FrameDecoder, isCostlyJson, parseMessages, PiecewiseMessages } from "../wire/mod.ts";
+import { CARRIED_BYTES, type Carrier, type Millis } from "../core/mod.ts";
+import {
+  type FrameDecoder,
+  isCostlyJson,
+  parseCarrying,
+  parseMessages,
+  PiecewiseMessages,
+  textOfPayload,
+} from "../wire/mod.ts";
 import { type ReadScheduler, TimeBudget } from "./read_scheduler.ts";
 import { FRAMES_A_LOOK, PARSE_BURST_MS, PARSE_SHARE, TIMED_CHARACTERS } from "./tcp_limits.ts";
 
@@ -12,10 +19,10 @@ export class TimedParser {
   /** Counts short frames, for sampling. */
   #frames = 0;
   /** The costly frame being parsed. */
-  #pieces: PiecewiseMessages | undefined;
+  #pieces: Pick<PiecewiseMessages, "step"> | undefined;
   /** A finished costly frame, until `next` takes it. */
   #parsed: Parsed | undefined;
-  /** Characters of the last frame. */
+  /** Characters of the last frame; bytes if it was scanned for values to carry. */
   characters = 0;
   /** Whether messages with numbers that a double cannot hold are refused. */
   checksNumbers = true;
@@ -30,14 +37,21 @@ export class TimedParser {
   }
 
   /** The messages of the next whole frame, if one is ready. Throws a `WireError` if invalid. */
-  next(decoder: FrameDecoder, mayBatch: boolean): Parsed | undefined {
+  next(decoder: FrameDecoder, mayBatch: boolean, carrier?: Carrier): Parsed | undefined {
     const parsed = this.#parsed;
     if (parsed !== undefined) {
       this.#parsed = undefined;
       return parsed;
     }
-    const text = decoder.next();
-    if (text === undefined) return undefined;
+    const payload = decoder.nextPayload();
+    if (payload === undefined) return undefined;
+    const mode = decoder.mode ?? "frames";
+    if (carrier !== undefined && payload.length > CARRIED_BYTES) {
+      this.characters = payload.length;
+      // The link reads nothing while a frame is unfinished, so the payload stays valid.
+      return this.#begin(parseCarrying(payload, mode, carrier, mayBatch, this.checksNumbers));
+    }
+    const text = textOfPayload(payload, mode);
     this.characters = text.length;
     const isLong = text.length >= TIMED_CHARACTERS;
     if (!isLong && ++this.#frames % FRAMES_A_LOOK !== 0) {
@@ -88,6 +102,19 @@ export class TimedParser {
   waitForShare(goOn: () => void): () => void {
     const timer = setTimeout(goOn, this.pauseMs());
     return () => clearTimeout(timer);
+  }
+
+  /** Takes the first step, which finishes all but costly frames. */
+  #begin(steps: Generator<void, Parsed>): Parsed | undefined {
+    const step = () => steps.next().value ?? undefined;
+    const begunAt = performance.now();
+    try {
+      const parsed = step();
+      if (parsed === undefined) this.#pieces = { step };
+      return parsed;
+    } finally {
+      this.#spent(begunAt, 1);
+    }
   }
 
   #spent(begunAt: Millis, times: number): Millis {

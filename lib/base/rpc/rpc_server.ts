@@ -1,6 +1,7 @@
 import {
   CALL_KEY_CHARACTERS,
   CALL_TIMEOUT_MS,
+  type CarriedPaths,
   type Clock,
   ClusterError,
   isInteger,
@@ -122,6 +123,11 @@ export class RpcServer implements MessageHandler {
     return [...this.#sweep.watched].flatMap(({ waitedFor }) =>
       [...waitedFor.values()].filter((context) => !context.isWatch)
     );
+  }
+
+  /** Where a call's large values may stay encoded: its service decides. */
+  carried({ service }: Message): CarriedPaths | undefined {
+    return typeof service === "string" ? this.#registry.carriedBy(service) : undefined;
   }
 
   /** Abandons the calls that the leaving node was draining. */

@@ -1,4 +1,5 @@
 import {
+  type CarriedPaths,
   checkCallback,
   type Clock,
   ClusterError,
@@ -37,6 +38,8 @@ import { type Interceptor, MiddlewareStack } from "./middleware.ts";
 
 /** A built-in service, which every member has without advertising it. */
 export interface SystemService extends CallAccess {
+  /** Where a call's large values may arrive as `EncodedJson`, such as `body.value`. */
+  readonly carried?: CarriedPaths;
   /** Serves one call. */
   readonly serve: (body: Json, context: ServedCall) => ReturnType<ServiceHandler>;
 }
@@ -361,6 +364,11 @@ export class ServiceRegistry {
     const system = this.#system.get(service);
     if (system === undefined) return [{ action: "call", name: service }];
     return needsOfCall(system, body);
+  }
+
+  /** See {@linkcode SystemService.carried}. */
+  carriedBy(service: string): CarriedPaths | undefined {
+    return this.#system.get(service)?.carried;
   }
 
   /** Who may call a service. `voter` is enforced only in a secured cluster. */

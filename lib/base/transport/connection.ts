@@ -1,5 +1,6 @@
 import {
   type Capability,
+  type Carrier,
   invariant,
   type Link,
   type LinkFailure,
@@ -13,6 +14,8 @@ import type { Channel } from "./handshake.ts";
 
 /** Receives a connection's messages and its end: a node's router, or a client. */
 export interface ConnectionHandler {
+  /** Says which large values of a new connection's messages stay encoded. Default: none. */
+  carrierOf?(connection: Connection): Carrier;
   /** A message arrived; `characters` is its encoded length. */
   message(connection: Connection, message: Message, characters: number): void;
   /** The connection has closed. */
@@ -59,6 +62,8 @@ export class Connection implements LinkHandler {
   readonly link: Link;
   /** The other end. */
   readonly peer: Readonly<Peer>;
+  /** See `LinkHandler.carrier`. */
+  readonly carrier: Carrier | undefined;
   readonly #handler: ConnectionHandler;
   readonly #slots = new Map<SlotClass, SlotState>();
   /** Whether a message has arrived since the idle sweep last cleared this. */
@@ -89,6 +94,7 @@ export class Connection implements LinkHandler {
     this.link = link;
     this.peer = peer;
     this.#handler = handler;
+    this.carrier = handler.carrierOf?.(this);
     if (peer.role === "member" || peer.isDialled === true) link.trustNumbers?.();
     link.attach(this);
   }

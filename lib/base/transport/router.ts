@@ -1,4 +1,12 @@
-import { ClusterError, type LinkFailure, type Message, type Need, NO_NEEDS } from "../core/mod.ts";
+import {
+  type CarriedPaths,
+  type Carrier,
+  ClusterError,
+  type LinkFailure,
+  type Message,
+  type Need,
+  NO_NEEDS,
+} from "../core/mod.ts";
 import { errorMessage, numberOf, RefusedRequest } from "../wire/mod.ts";
 import { accessFault, checkSaysNeeds, type Sender } from "./link_standing.ts";
 import type { Connection, ConnectionHandler } from "./connection.ts";
@@ -9,6 +17,8 @@ export interface MessageHandler {
   readonly from: Sender;
   /** The permissions that a client needs in a secured cluster. Required if clients may send it. */
   readonly needs?: readonly Need[];
+  /** Where large values may arrive as `EncodedJson`: see `Carrier.carried`. Default: nowhere. */
+  carried?(head: Message, connection: Connection): CarriedPaths | undefined;
   /**
    * Handles one message. An answer, if there is one, is sent over the same connection.
    *
@@ -87,8 +97,7 @@ export class Router implements ConnectionHandler {
 
   /** Dispatches a message that came over a connection. */
   message(connection: Connection, message: Message, characters: number): void {
-    const table = connection.peer.role === "member" ? this.#ofMembers : this.#ofClients;
-    const handler = table.get(message.type);
+    const handler = this.#handlerOf(connection, message.type);
     const fault = handler === undefined
       ? new ClusterError(
         "UNKNOWN_TYPE",
@@ -100,6 +109,18 @@ export class Router implements ConnectionHandler {
       const error = new ClusterError("BAD_REQUEST", message.reason);
       connection.send({ ...errorMessage(error, numberOf(message)), started: false });
     } else handler?.receive(connection, message, characters);
+  }
+
+  /** Asks each message's handler which values stay encoded. */
+  carrierOf(connection: Connection): Carrier {
+    return {
+      carries: (type) => this.#handlerOf(connection, type)?.carried !== undefined,
+      carried: (head) => this.#handlerOf(connection, head.type)?.carried?.(head, connection),
+    };
+  }
+
+  #handlerOf({ peer }: Connection, type: string): MessageHandler | undefined {
+    return (peer.role === "member" ? this.#ofMembers : this.#ofClients).get(type);
   }
 
   /** Notifies every part that a connection has closed. */

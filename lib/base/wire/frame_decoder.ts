@@ -1,4 +1,4 @@
-import { FRAME_BYTES } from "../core/mod.ts";
+import { decodeUtf8, FRAME_BYTES } from "../core/mod.ts";
 import { READ_BUFFER_BYTES, READ_BUFFER_SMALL_BYTES } from "./limits.ts";
 import {
   type ForeignProtocol,
@@ -15,8 +15,6 @@ const NEWLINE = 0x0a;
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const CLOSING_BRACE = 0x7d;
-/** The first byte of a byte order mark in UTF-8, which no JSON begins with. */
-const BYTE_ORDER_MARK = 0xef;
 
 /** The peer's framing, detected from its first byte. */
 export type Mode = "frames" | "lines";
@@ -38,6 +36,19 @@ export class WireError extends Error {
   }
 }
 
+/** Decodes a payload, or part of one. Throws a `WireError` unless it is UTF-8. */
+export function decodePayload(bytes: Uint8Array): string {
+  const text = decodeUtf8(bytes);
+  if (text !== undefined) return text;
+  throw new WireError("BAD_MESSAGE", "A frame that is not UTF-8; a frame is UTF-8 JSON");
+}
+
+/** The text of a frame, or of a line without the white space around it. */
+export function textOfPayload(payload: Uint8Array, mode: Mode): string {
+  const text = decodePayload(payload);
+  return mode === "lines" ? text.trim() : text;
+}
+
 /**
  * Splits a byte stream into strings, one per frame or line.
  *
@@ -53,9 +64,6 @@ export class FrameDecoder {
   frameBytes: number;
   /** The URL of the web console, shown to browsers that connect to this port. */
   statusPage: string | undefined;
-  /** The default decoder is several times faster than the strict one. */
-  readonly #text = new TextDecoder();
-  readonly #strictText = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
   /** `0 <= #start <= #end <= #buffer.length`: the bytes received but not yet consumed. */
   #buffer = new Uint8Array(READ_BUFFER_SMALL_BYTES);
   #start = 0;
@@ -124,10 +132,16 @@ export class FrameDecoder {
    * @throws {WireError} for invalid input, after which the decoder is unusable.
    */
   next(): string | undefined {
+    const payload = this.nextPayload();
+    return payload && textOfPayload(payload, this.#mode as Mode);
+  }
+
+  /** Like `next`, but not decoded. The bytes are valid until the next call of `space()`. */
+  nextPayload(): Uint8Array | undefined {
     return this.#mode === "lines" ? this.#nextLine() : this.#nextFrame();
   }
 
-  #nextFrame(): string | undefined {
+  #nextFrame(): Uint8Array | undefined {
     const available = this.#end - this.#start;
     if (available < HEADER_BYTES) return undefined;
     const buffer = this.#buffer;
@@ -146,7 +160,7 @@ export class FrameDecoder {
     if (available < HEADER_BYTES + length) return undefined;
     const from = at + HEADER_BYTES;
     this.#start = from + length;
-    return this.#decode(from, this.#start);
+    return this.#take(from, this.#start);
   }
 
   #lengthError(length: number): WireError {
@@ -163,14 +177,14 @@ export class FrameDecoder {
     return new WireError("TOO_LARGE", message, this.#hasBegun ? undefined : foreign);
   }
 
-  #nextLine(): string | undefined {
+  #nextLine(): Uint8Array | undefined {
     const buffer = this.#buffer;
     const line = this.#line;
     for (let at = this.#start + line.scanned; at < this.#end; at++) {
       const byte = buffer[at] as number;
       if (byte === NEWLINE) {
-        const text = this.#takeLine(at + 1);
-        if (text !== "") return text;
+        const payload = this.#takeLine(at + 1);
+        if (textOfPayload(payload, "lines") !== "") return payload;
         continue;
       }
       if (line.inString) {
@@ -191,26 +205,18 @@ export class FrameDecoder {
     throw new WireError("TOO_LARGE", `A line is over the limit of ${this.frameBytes} bytes`);
   }
 
-  #takeLine(end: number): string {
+  #takeLine(end: number): Uint8Array {
     const from = this.#start;
     const hasNewline = this.#buffer[end - 1] === NEWLINE;
     this.#checkLine(end - from - (hasNewline ? 1 : 0));
     this.#start = end;
     this.#line = { scanned: 0, depth: 0, inString: false, escaped: false };
-    return this.#decode(from, end).trim();
+    return this.#take(from, end);
   }
 
-  #decode(from: number, to: number): string {
+  #take(from: number, to: number): Uint8Array {
     this.#hasBegun = true;
-    const bytes = this.#buffer.subarray(from, to);
-    const text = this.#text.decode(bytes);
-    // The fast decoder replaces invalid UTF-8 with U+FFFD, and strips a byte order mark.
-    if (!text.includes("\ufffd") && bytes[0] !== BYTE_ORDER_MARK) return text;
-    try {
-      return this.#strictText.decode(bytes);
-    } catch {
-      throw new WireError("BAD_MESSAGE", "A frame that is not UTF-8; a frame is UTF-8 JSON");
-    }
+    return this.#buffer.subarray(from, to);
   }
 
   #resize(bytes: number): void {

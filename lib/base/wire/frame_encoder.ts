@@ -2,7 +2,10 @@ import {
   ClusterError,
   EncodedJson,
   FRAME_BYTES,
+  joinJson,
+  type JsonPieces,
   type Message,
+  piecesBytes,
   utf8Bytes,
   WRITE_CHUNK_BYTES,
 } from "../core/mod.ts";
@@ -22,6 +25,16 @@ const CHUNK_BYTES = [4_096, 65_536, WRITE_CHUNK_BYTES];
 /** Shared by all idle connections, of which thousands release their buffers every second. */
 const NO_BUFFER = new Uint8Array(0);
 
+/** A message too long for a batch, whose carried values are written without joining them. */
+interface LongMessage {
+  readonly pieces: JsonPieces;
+  /** In UTF-16 units, like a string's. */
+  readonly length: number;
+  readonly bytes: number;
+}
+
+type Queued = string | LongMessage;
+
 /**
  * Queues messages and encodes them into few, large chunks: as frames, as arrays of messages if both
  * sides negotiated `batch`, or as lines.
@@ -36,7 +49,7 @@ export class FrameEncoder {
   /** A cached view of the buffer after the first frame's header. */
   #room = NO_BUFFER;
   /** `0 <= #head <= #texts.length`: entries before `#head` have been taken. */
-  #texts: string[] = [];
+  #texts: Queued[] = [];
   #head = 0;
   /** UTF-16 code units queued: at most the number of bytes, and equal for ASCII. */
   #waitingCharacters = 0;
@@ -75,9 +88,15 @@ export class FrameEncoder {
    *
    * @throws {ClusterError} `TOO_LARGE` when it is over the frame limit; nothing is queued then.
    */
-  add(message: Message, json: string = textOf(message)): void {
-    const text = json + (message.type === "hello" ? END_OF_REQUEST : "");
-    if (text.length * BYTES_PER_UNIT > this.#frameBytes) this.#checkSize(text, message.type);
+  add(message: Message, json?: string): void {
+    const { type } = message;
+    const text = type === "hello"
+      ? (json ?? JSON.stringify(message)) + END_OF_REQUEST
+      : json ?? queuedFormOf(message);
+    if (typeof text !== "string") this.#checkSize(text.bytes, type);
+    else if (text.length * BYTES_PER_UNIT > this.#frameBytes) {
+      this.#checkSize(utf8Bytes(text), type);
+    }
     this.#texts.push(text);
     this.#waitingCharacters += text.length;
   }
@@ -113,7 +132,7 @@ export class FrameEncoder {
       }
       used += bytes;
       for (; this.#head < end; this.#head++) {
-        this.#waitingCharacters -= (this.#texts[this.#head] as string).length;
+        this.#waitingCharacters -= (this.#texts[this.#head] as Queued).length;
       }
     }
     this.#forgetTaken();
@@ -147,8 +166,7 @@ export class FrameEncoder {
     this.#head = 0;
   }
 
-  #checkSize(text: string, type: string): void {
-    const bytes = utf8Bytes(text);
+  #checkSize(bytes: number, type: string): void {
     if (bytes <= this.#frameBytes) return;
     throw new ClusterError(
       "TOO_LARGE",
@@ -174,37 +192,42 @@ export class FrameEncoder {
   #endOfPayload(): number {
     const first = this.#head;
     if (!this.#batch || first < this.#alone || this.mode === "lines") return first + 1;
-    let characters = (this.#texts[first] as string).length;
+    let characters = (this.#texts[first] as Queued).length;
     let end = first + 1;
     while (end < this.#texts.length && end - first < BATCH_MESSAGES) {
-      characters += (this.#texts[end] as string).length;
+      characters += (this.#texts[end] as Queued).length;
       if (characters > BATCH_BYTES) break;
       end++;
     }
     return end;
   }
 
-  #payload(end: number): string {
-    const first = this.#texts[this.#head] as string;
+  #payload(end: number): Queued {
+    const first = this.#texts[this.#head] as Queued;
+    if (typeof first !== "string") {
+      if (this.mode === "frames") return first;
+      return { pieces: [...first.pieces, "\n"], length: first.length + 1, bytes: first.bytes + 1 };
+    }
     if (this.mode === "lines") return `${first}\n`;
     return end - this.#head === 1 ? first : `[${this.#texts.slice(this.#head, end).join(",")}]`;
   }
 
   /** The bytes that a payload with its header can need at most. */
   #payloadBytes(end: number): number {
-    return HEADER_BYTES + this.#payload(end).length * BYTES_PER_UNIT;
+    const payload = this.#payload(end);
+    const bytes = typeof payload === "string" ? payload.length * BYTES_PER_UNIT : payload.bytes;
+    return HEADER_BYTES + bytes;
   }
 
   /** Writes one frame or line at `at`; `undefined` when the buffer has no room for it. */
-  #encode(payload: string, at: number): number | undefined {
+  #encode(payload: Queued, at: number): number | undefined {
     const isFrame = this.mode === "frames";
     const from = isFrame ? at + HEADER_BYTES : at;
     const buffer = this.#buffer;
-    // Assume ASCII, one byte per unit. A payload that turns out larger is encoded again.
-    if (buffer.length - from < payload.length) return undefined;
-    const room = from === HEADER_BYTES ? this.#room : buffer.subarray(from);
-    const { read, written } = this.#text.encodeInto(payload, room);
-    if (read < payload.length) return undefined;
+    const written = typeof payload === "string"
+      ? this.#writeText(payload, from)
+      : this.#writePieces(payload, from);
+    if (written === undefined) return undefined;
     if (isFrame) {
       buffer[at] = written >>> 24;
       buffer[at + 1] = written >>> 16;
@@ -213,10 +236,31 @@ export class FrameEncoder {
     }
     return from - at + written;
   }
+
+  #writeText(text: string, from: number): number | undefined {
+    // Assume ASCII, one byte per unit. A payload that turns out larger is encoded again.
+    if (this.#buffer.length - from < text.length) return undefined;
+    const room = from === HEADER_BYTES ? this.#room : this.#buffer.subarray(from);
+    const { read, written } = this.#text.encodeInto(text, room);
+    return read < text.length ? undefined : written;
+  }
+
+  #writePieces({ pieces, bytes }: LongMessage, from: number): number | undefined {
+    if (this.#buffer.length - from < bytes) return undefined;
+    let at = from;
+    for (const piece of pieces) {
+      const text = typeof piece === "string" ? piece : piece.text;
+      at += this.#text.encodeInto(text, this.#buffer.subarray(at)).written;
+    }
+    return at - from;
+  }
 }
 
-function textOf(message: Message): string {
-  const { body } = message;
-  if (!(body instanceof EncodedJson)) return JSON.stringify(message);
-  return `${JSON.stringify({ ...message, body: undefined }).slice(0, -1)},"body":${body.text}}`;
+function queuedFormOf(message: Message): Queued {
+  const pieces = EncodedJson.split(message);
+  if (typeof pieces === "string") return pieces;
+  // Joining strings copies nothing until the result is read.
+  const text = joinJson(pieces);
+  const { length } = text;
+  return length <= BATCH_BYTES ? text : { pieces, length, bytes: piecesBytes(pieces) };
 }

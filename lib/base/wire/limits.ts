@@ -8,6 +8,8 @@ export const READ_BUFFER_BYTES = 65_536;
 export const BATCH_MESSAGES = 32;
 /** Characters in one array frame: well below the frame limit, even at 3 bytes each. */
 export const BATCH_BYTES = 16_384;
+/** Bytes of small fields beside a carried value: they are parsed twice, and in one step. */
+export const SMALL_FIELDS_BYTES = 8_192;
 /** Characters of a message's type: it is a name, as an error's code is. */
 export const TYPE_CHARACTERS = 64;
 /** Bytes of members per page, excluding guests: with them the reply still fits a frame. */

@@ -7,8 +7,12 @@
  * A frame is a 4-byte big-endian length followed by that many bytes of UTF-8 JSON: `PROTOCOL.md` is
  * the specification. Only `error_message.ts` encodes errors, so that they always fit a frame.
  *
+ * `carried_values.ts` leaves large values unparsed, as `EncodedJson`, where their receiver asks for
+ * that. The encoder writes them as they are.
+ *
  * @module
  */
+export * from "./carried_values.ts";
 export * from "./error_message.ts";
 export * from "./foreign_protocol.ts";
 export * from "./frame_decoder.ts";

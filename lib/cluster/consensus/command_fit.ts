@@ -1,9 +1,10 @@
 import {
   ClusterError,
+  EncodedJson,
   type Json,
   MESSAGE_DEPTH,
   nestingFault,
-  utf8Bytes,
+  piecesBytes,
 } from "../../base/core/mod.ts";
 import { COMMAND_BYTES } from "./limits.ts";
 
@@ -24,10 +25,10 @@ export function checkCommandFits(command: Json): void {
       : 'has a key named "__proto__"';
     throw new ClusterError("BAD_REQUEST", `The command ${how}`);
   }
-  const text = JSON.stringify(command) ?? "null";
+  const text = EncodedJson.split(command);
   // A UTF-16 code unit takes at most three bytes in UTF-8.
-  if (text.length * 3 <= COMMAND_BYTES) return;
-  const bytes = utf8Bytes(text);
+  if (typeof text === "string" && text.length * 3 <= COMMAND_BYTES) return;
+  const bytes = piecesBytes(text);
   if (bytes <= COMMAND_BYTES) return;
   throw new ClusterError(
     "TOO_LARGE",

@@ -3,6 +3,7 @@ import {
   ClusterError,
   EncodedJson,
   FRAME_BYTES,
+  joinJson,
   LINGER_MS,
   type Link,
   LINK_HIGH_WATER_BYTES,
@@ -101,7 +102,8 @@ export class SimLink implements Link {
 
   send(message: Message): boolean {
     if (this.#state !== "open") return false;
-    const text = JSON.stringify(message);
+    const pieces = EncodedJson.split(message);
+    const text = joinJson(pieces);
     if (text.length > FRAME_BYTES) {
       throw new ClusterError("TOO_LARGE", `A message of ${text.length} bytes is over the limit`);
     }
@@ -110,7 +112,7 @@ export class SimLink implements Link {
       this.#abort({ kind: "local", message: "The other side is not reading" });
       return false;
     }
-    if (message["body"] instanceof EncodedJson) message = JSON.parse(text);
+    if (typeof pieces !== "string") message = JSON.parse(text);
     this.#emit({ type: "message", text, message });
     return this.isWritable;
   }

@@ -1,15 +1,127 @@
-/** A message body that is already JSON text, so that many receivers cost one encoding. */
-export class EncodedJson {
-  /** Valid JSON on one line. */
-  readonly text: string;
+import { utf8Bytes } from "../text/text.ts";
 
-  /** Trusts the text. */
-  constructor(text: string) {
+/** Stands in for an {@linkcode EncodedJson} while the value around it is encoded. */
+const MARKER = "\u0000carried";
+const MARKER_JSON = JSON.stringify(MARKER);
+
+/** JSON in pieces, to be joined or written in order. */
+export type JsonPieces = readonly (string | EncodedJson)[];
+
+/**
+ * A value that is carried as its JSON, so that it is not parsed and encoded again at each step.
+ * It is immutable, and can be shared.
+ */
+export class EncodedJson {
+  /** What `toJSON` has met. It is set only during the `JSON.stringify` of `split`. */
+  static #met: EncodedJson[] | undefined;
+  /** Exactly what `JSON.stringify` writes for the value. */
+  readonly text: string;
+  /** The levels of arrays and objects in it; 0 also if its maker answers for the nesting. */
+  readonly depth: number;
+  #bytes: number | undefined;
+
+  /** Trusts its arguments. For text from outside, use `carriedJson`. */
+  constructor(text: string, bytes?: number, depth = 0) {
     this.text = text;
+    this.depth = depth;
+    this.#bytes = bytes;
   }
 
-  /** The slow path, for encoders that do not know this class. */
-  toJSON(): unknown {
+  /**
+   * Encodes a value around the `EncodedJson`s in it. Returns a plain string if there are none, at
+   * the cost of `JSON.stringify` alone.
+   */
+  static split(value: unknown): string | JsonPieces {
+    const met: EncodedJson[] = [];
+    const text = EncodedJson.#stringify(value, met);
+    if (met.length === 0) return text;
+    const around = text.split(MARKER_JSON);
+    // One of the value's own strings looks like the marker.
+    if (around.length !== met.length + 1) return EncodedJson.#stringify(value, undefined);
+    const pieces: (string | EncodedJson)[] = [around[0] as string];
+    met.forEach((each, index) => pieces.push(each, around[index + 1] as string));
+    return pieces;
+  }
+
+  static #stringify(value: unknown, met: EncodedJson[] | undefined): string {
+    const outer = EncodedJson.#met;
+    EncodedJson.#met = met;
+    try {
+      return JSON.stringify(value) ?? "null";
+    } finally {
+      EncodedJson.#met = outer;
+    }
+  }
+
+  /** The size of the text in UTF-8. */
+  get bytes(): number {
+    return this.#bytes ??= utf8Bytes(this.text);
+  }
+
+  /** Parses the text. Each call returns a new copy. */
+  parse<Value = unknown>(): Value {
     return JSON.parse(this.text);
   }
+
+  /** Lets a plain `JSON.stringify` write the right text, slowly. */
+  toJSON(): unknown {
+    if (EncodedJson.#met === undefined) return this.parse();
+    EncodedJson.#met.push(this);
+    return MARKER;
+  }
+}
+
+/** Joins the result of {@linkcode EncodedJson.split}. */
+export function joinJson(pieces: string | JsonPieces): string {
+  if (typeof pieces === "string") return pieces;
+  let text = "";
+  for (const piece of pieces) text += typeof piece === "string" ? piece : piece.text;
+  return text;
+}
+
+/** The size in UTF-8 of the result of {@linkcode EncodedJson.split}. */
+export function piecesBytes(pieces: string | JsonPieces): number {
+  if (typeof pieces === "string") return utf8Bytes(pieces);
+  let bytes = 0;
+  for (const piece of pieces) bytes += typeof piece === "string" ? utf8Bytes(piece) : piece.bytes;
+  return bytes;
+}
+
+/** `JSON.stringify` that parses no `EncodedJson`, and writes `undefined` as `null`. */
+export function encodeJson(value: unknown): string {
+  return value instanceof EncodedJson ? value.text : joinJson(EncodedJson.split(value));
+}
+
+/** The size of {@linkcode encodeJson}'s result in UTF-8, without reading any `EncodedJson`. */
+export function encodedSize(value: unknown): number {
+  return value instanceof EncodedJson ? value.bytes : piecesBytes(EncodedJson.split(value));
+}
+
+/** A copy of a value as JSON would carry it, which shares the `EncodedJson`s in it. */
+export function copyJson<T>(value: T): T {
+  if (value instanceof EncodedJson) return value;
+  const pieces = EncodedJson.split(value);
+  if (typeof pieces === "string") return JSON.parse(pieces);
+  const carried = pieces.filter((piece) => piece instanceof EncodedJson);
+  const text = pieces.filter((piece) => typeof piece === "string").join(MARKER_JSON);
+  let next = 0;
+  return JSON.parse(text, (_key, each) => each === MARKER ? carried[next++] : each);
+}
+
+/**
+ * A JSON value with each `EncodedJson` in it parsed, for code that looks inside. Its argument is
+ * not changed, and is returned if it has none.
+ */
+export function plainJson<T>(value: T | EncodedJson): T {
+  if (typeof value !== "object" || value === null) return value;
+  if (value instanceof EncodedJson) return value.parse<T>();
+  const fields = value as Record<string | number, unknown>;
+  let copy: typeof fields | undefined;
+  for (const key of Array.isArray(value) ? value.keys() : Object.keys(value)) {
+    const plain = plainJson(fields[key]);
+    if (Object.is(plain, fields[key])) continue;
+    copy ??= (Array.isArray(value) ? [...value] : { ...value }) as typeof fields;
+    copy[key] = plain;
+  }
+  return (copy ?? value) as T;
 }

@@ -1,4 +1,5 @@
 import { MESSAGE_DEPTH } from "../limits.ts";
+import { EncodedJson } from "./encoded_json.ts";
 
 /** A value that JSON can carry. */
 export type Json = null | boolean | number | string | Json[] | { [key: string]: Json };
@@ -41,6 +42,7 @@ export type NestingFault = "too-deep" | "prototype-key";
 /** Checks for a `__proto__` key, or nesting deeper than `levels` (counting the value itself). */
 export function nestingFault(value: unknown, levels: number): NestingFault | undefined {
   if (typeof value !== "object" || value === null) return undefined;
+  if (value instanceof EncodedJson) return value.depth > levels ? "too-deep" : undefined;
   if (levels === 0) return "too-deep";
   if (Array.isArray(value)) {
     for (const each of value) {

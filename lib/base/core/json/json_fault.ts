@@ -1,4 +1,4 @@
-import { EncodedJson } from "./encoded_json.ts";
+import { copyJson, EncodedJson } from "./encoded_json.ts";
 import { ClusterError, messageOf } from "../errors.ts";
 import type { JsonObject } from "./json.ts";
 import { MESSAGE_DEPTH } from "../limits.ts";
@@ -35,7 +35,7 @@ export function jsonFault(value: unknown, levels: number): string | undefined {
 }
 
 /**
- * A copy of a program's value, as it would arrive.
+ * A copy of a program's value, as it would arrive. It shares the `EncodedJson`s in it.
  *
  * @throws {ClusterError} `BAD_REQUEST` for what {@linkcode jsonFault} refuses.
  */
@@ -44,7 +44,7 @@ export function copyToSend<T>(value: T): T {
   let fault: string | undefined;
   try {
     fault = jsonFault(value, MESSAGE_DEPTH);
-    if (fault === undefined) return JSON.parse(JSON.stringify(value) ?? "null");
+    if (fault === undefined) return copyJson(value);
   } catch (cause) {
     throw new ClusterError("BAD_REQUEST", `The value is not JSON: ${messageOf(cause)}`, { cause });
   }
@@ -57,7 +57,7 @@ function faultIn(value: unknown, levels: number, key?: string | number): Fault |
   if (value === null) return undefined;
   const object = value as JsonObject;
   if (typeof object["toJSON"] === "function" && key !== undefined) {
-    if (value instanceof EncodedJson) return undefined;
+    if (value instanceof EncodedJson) return value.depth > levels ? TOO_DEEP : undefined;
     if (tagOf(value) !== "Date") return faultIn(object["toJSON"](String(key)), levels);
     return Number.isNaN(Number(value)) ? { what: "an invalid Date", path: "" } : undefined;
   }

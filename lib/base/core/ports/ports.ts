@@ -77,8 +77,25 @@ export interface Message {
   [field: string]: unknown;
 }
 
+/** Places in a message, such as `body` or `body.jobs[].body`. */
+export type CarriedPaths = readonly string[];
+
+/** Says which large values of incoming messages may stay `EncodedJson`. */
+export interface Carrier {
+  /** Whether messages of a type may have any. It saves scanning the others. */
+  carries(type: string): boolean;
+  /**
+   * Where a message may have them. It is asked before the message's sender and fields are checked.
+   *
+   * @param head the message, with `null` in place of its large fields.
+   */
+  carried(head: Message): CarriedPaths | undefined;
+}
+
 /** A link's callbacks. `closed` is called exactly once, last. */
 export interface LinkHandler {
+  /** Without one, all values are parsed. */
+  readonly carrier?: Carrier | undefined;
   /** A message arrived. `characters` is its encoded length, if known, for queue accounting. */
   message(message: Message, characters?: number): void;
   /** Part of a frame arrived, and nothing has been sent for a second while frames were arriving. */

@@ -1,4 +1,4 @@
-import { isJsonObject, type Json } from "../../../base/core/mod.ts";
+import { EncodedJson, isJsonObject, type Json } from "../../../base/core/mod.ts";
 import { VALUE_DEPTH } from "./limits.ts";
 
 /** The UTF-8 length of `JSON.stringify(value)`; `undefined` if not JSON or nested too deeply. */
@@ -16,6 +16,7 @@ export function jsonBytes(value: unknown, depth = VALUE_DEPTH): number | undefin
       return undefined;
   }
   if (value === null) return 4;
+  if (value instanceof EncodedJson) return value.depth > depth ? undefined : value.bytes;
   if (depth === 0) return undefined;
   return Array.isArray(value) ? arrayBytes(value, depth) : objectBytes(value, depth);
 }
@@ -74,8 +75,15 @@ function isLowSurrogate(unit: number): boolean {
 }
 
 /** Deep equality of JSON values, ignoring the order of fields. */
-export function jsonEquals(left: Json, right: Json): boolean {
+export function jsonEquals(left: Json | EncodedJson, right: Json | EncodedJson): boolean {
   if (left === right) return true;
+  if (left instanceof EncodedJson && right instanceof EncodedJson) {
+    if (left.text === right.text) return true;
+    // The order of fields does not change the size.
+    if (left.bytes !== right.bytes) return false;
+  }
+  if (left instanceof EncodedJson) return jsonEquals(left.parse<Json>(), right);
+  if (right instanceof EncodedJson) return jsonEquals(left, right.parse<Json>());
   if (Array.isArray(left)) {
     return Array.isArray(right) && left.length === right.length &&
       left.every((item, i) => jsonEquals(item, right[i] as Json));

@@ -1,0 +1,147 @@
+import {
+  CanonicalScan,
+  type CarriedPaths,
+  type Carrier,
+  EncodedJson,
+  isJsonObject,
+  type LargeValue,
+  type Message,
+  MESSAGE_DEPTH,
+} from "../core/mod.ts";
+import { decodePayload, type Mode, textOfPayload, WireError } from "./frame_decoder.ts";
+import { OPENING_BRACE, OPENING_BRACKET } from "./json_text.ts";
+import { BATCH_MESSAGES, SMALL_FIELDS_BYTES, TYPE_CHARACTERS } from "./limits.ts";
+import { isCostlyJson, parseMessages, PiecewiseMessages } from "./message_parser.ts";
+
+const NEWLINE = 0x0a;
+const LEADING_TYPE = /^\{"type":"([\w-]+)"/;
+/** A key that a path can name. Any other could pass for several steps of a path. */
+const PLAIN_KEY = /^"(\w+)":$/;
+const PREFIX = new TextDecoder();
+
+type Parsed = Message | Message[];
+
+/** A value to carry, and the keys and indexes that lead to it from the frame's root. */
+interface Cut {
+  readonly value: LargeValue;
+  readonly steps: readonly (string | number)[];
+}
+
+/**
+ * Parses a frame, and leaves its large values as `EncodedJson` where the receiver asks for that.
+ *
+ * Only a frame that is canonical as a whole has values cut out. It has one reading, without
+ * repeated keys or other spellings of a key, so a value cannot pass for part of its envelope. Any
+ * other frame is parsed by `parseMessages`, which also words all errors.
+ *
+ * It yields between steps of a few milliseconds. `payload` must not change until it returns.
+ */
+export function* parseCarrying(
+  payload: Uint8Array,
+  mode: Mode,
+  carrier: Carrier,
+  mayBatch: boolean,
+  checksNumbers = true,
+): Generator<void, Message | Message[]> {
+  const bytes = payload.at(-1) === NEWLINE ? payload.subarray(0, -1) : payload;
+  try {
+    const parsed = yield* parseAroundCuts(bytes, carrier, mayBatch);
+    if (parsed !== undefined) return parsed;
+  } catch (error) {
+    // Its message would quote the envelope instead of the frame.
+    if (!(error instanceof WireError)) throw error;
+  }
+  return yield* parseText(textOfPayload(payload, mode), mayBatch, checksNumbers);
+}
+
+function* parseText(
+  text: string,
+  mayBatch: boolean,
+  checksNumbers: boolean,
+): Generator<void, Parsed> {
+  if (!isCostlyJson(text)) return parseMessages(text, mayBatch, checksNumbers);
+  yield;
+  const pieces = new PiecewiseMessages(text, mayBatch, checksNumbers);
+  while (true) {
+    const parsed = pieces.step();
+    if (parsed !== undefined) return parsed;
+    yield;
+  }
+}
+
+function* parseAroundCuts(
+  bytes: Uint8Array,
+  carrier: Carrier,
+  mayBatch: boolean,
+): Generator<void, Parsed | undefined> {
+  const prefix = PREFIX.decode(bytes.subarray(0, TYPE_CHARACTERS));
+  const type = LEADING_TYPE.exec(prefix)?.[1];
+  if (type !== undefined && !carrier.carries(type)) return undefined;
+  const isBatch = bytes[0] === OPENING_BRACKET;
+  const scan = new CanonicalScan(bytes);
+  const root = scan.scan(isBatch ? MESSAGE_DEPTH + 1 : MESSAGE_DEPTH);
+  if (root === undefined) return undefined;
+  const cuts: Cut[] = [];
+  for (const message of isBatch ? root.children.slice(0, BATCH_MESSAGES) : [root]) {
+    const paths = pathsOf(bytes, message, carrier);
+    findCuts(bytes, { value: message, steps: isBatch ? [message.place] : [] }, "", paths, cuts);
+  }
+  if (cuts.length === 0 || !(yield* scan.checkNumbers())) return undefined;
+  const envelope = textWithout(bytes, root, cuts.map(({ value }) => value));
+  const parsed = yield* parseText(envelope, mayBatch, false);
+  for (const cut of cuts) insert(bytes, cut, parsed);
+  return parsed;
+}
+
+/** Asks the receiver, showing it the message's small fields. */
+function pathsOf(bytes: Uint8Array, message: LargeValue, carrier: Carrier): CarriedPaths {
+  const { start, end, children } = message;
+  const headBytes = children.reduce((rest, each) => rest - (each.end - each.start), end - start);
+  if (children.length === 0 || headBytes > SMALL_FIELDS_BYTES) return [];
+  const head: unknown = JSON.parse(textWithout(bytes, message, children));
+  if (!isJsonObject(head) || typeof head["type"] !== "string") return [];
+  return carrier.carried(head as Message) ?? [];
+}
+
+/** Adds the values below `parent` that are at one of the paths, in the order of the text. */
+function findCuts(
+  bytes: Uint8Array,
+  parent: Cut,
+  parentPath: string,
+  paths: CarriedPaths,
+  cuts: Cut[],
+): void {
+  if (!paths.some((path) => path.startsWith(parentPath))) return;
+  const isObject = bytes[parent.value.start] === OPENING_BRACE;
+  for (const value of parent.value.children) {
+    const step = isObject
+      ? PLAIN_KEY.exec(decodePayload(bytes.subarray(value.place, value.start)))?.[1]
+      : value.place;
+    if (step === undefined) continue;
+    const separator = parentPath === "" ? "" : ".";
+    const path = parentPath + (isObject ? separator + step : "[]");
+    const cut = { value, steps: [...parent.steps, step] };
+    if (paths.includes(path)) cuts.push(cut);
+    else findCuts(bytes, cut, path, paths, cuts);
+  }
+}
+
+/** A value's text, with `null` in place of some values within it. */
+function textWithout(bytes: Uint8Array, whole: LargeValue, holes: readonly LargeValue[]): string {
+  let text = "";
+  let from = whole.start;
+  for (const { start, end } of holes) {
+    text += `${decodePayload(bytes.subarray(from, start))}null`;
+    from = end;
+  }
+  return text + decodePayload(bytes.subarray(from, whole.end));
+}
+
+/** Each value is decoded alone: a slice of the frame's text would keep all of that in memory. */
+function insert(bytes: Uint8Array, { value, steps }: Cut, parsed: Parsed): void {
+  const { start, end, depth } = value;
+  let parent = parsed as Record<string | number, unknown>;
+  for (const step of steps.slice(0, -1)) parent = parent[step] as typeof parent;
+  const text = decodePayload(bytes.subarray(start, end));
+  parent[steps.at(-1) as string | number] = new EncodedJson(text, end - start, depth);
+}
