@@ -101,7 +101,8 @@ export class FakeJob {
         return {};
       case "record":
         return {
-          refused: await this.#each(request.writes, ({ steps = [], log = [] }) => {
+          refused: await this.#each(request.writes, ({ steps = [], log = [], checkpoint }) => {
+            if (checkpoint !== undefined) this.#payload.checkpoint = checkpoint;
             for (const step of steps) {
               this.#append(step, 0);
               if (step.type !== "step" || isNote(step.name)) continue;

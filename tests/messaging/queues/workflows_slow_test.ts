@@ -328,6 +328,18 @@ Deno.test("steps that outgrow the checkpoint become records, and none runs twice
   assertEquals(await wait(run()), [10, {}, 10]);
 });
 
+Deno.test("concurrent steps leave the checkpoint too, and none runs twice", async () => {
+  const { wait, queue, work, run } = await withQueue();
+  let count = 0;
+  work(async (job) => {
+    const part = (n: number) => job.step(`part ${n}`, () => `${count++}`.padEnd(100));
+    await Promise.all(Array.from({ length: 50 }, (_, n) => part(n)));
+    if (job.attempt === 1) throw new Error("once more");
+    return [count, job.checkpoint, (await queue.steps(job.id)).length];
+  });
+  assertEquals(await wait(run()), [50, {}, 50]);
+});
+
 Deno.test("a worker reads each record of a long workflow about once", async () => {
   const { wait, work, run } = await withQueue();
   const { read } = RecordCache.prototype;

@@ -17,6 +17,8 @@ import { copyRequest, type Requester, RETRY_PAUSE_MS } from "./requester.ts";
 
 /** Bytes of a write beyond its steps and log. */
 const TOKEN_BYTES = 128;
+/** The largest checkpoint that needs no free disk space, which only `save` checks. */
+const SMALL_CHECKPOINT_BYTES = 4_096;
 /** The most bytes that a character takes in JSON. */
 const ESCAPED_BYTES = 6;
 
@@ -73,9 +75,18 @@ export class JobWriter {
     return storable(what, value, () => copyRequest(save));
   }
 
-  /** Stores what `prepareSave` returned. */
+  /** Stores what `prepareSave` returned. A small checkpoint goes with the other jobs' writes. */
   async save(request: QueueRequest<"save">): Promise<void> {
-    await this.#inTurn((version) => this.#holder.requester.send({ ...request, version }));
+    const { token, checkpoint } = request;
+    const bytes = checkpoint === undefined ? Infinity : utf8Bytes(JSON.stringify(checkpoint));
+    await this.#inTurn<unknown>((version) =>
+      bytes <= SMALL_CHECKPOINT_BYTES
+        ? this.#holder.record(
+          { token, version, checkpoint: checkpoint as Json },
+          bytes + TOKEN_BYTES,
+        )
+        : this.#holder.requester.send({ ...request, version })
+    );
   }
 
   /** Copies and validates a record. Throws `Unstorable`. */

@@ -144,6 +144,7 @@ export function hasWorkflowOptions({ group, reuseId }: JobOptions): boolean {
 export function storesWorkflows(request: QueueRequest): boolean {
   switch (request.op) {
     case "record":
+      return request.writes.some(({ steps, log }) => (steps ?? log) !== undefined);
     case "spawn":
     case "signal":
     case "rerun":

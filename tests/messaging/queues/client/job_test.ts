@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { ClusterError, DRAIN_MS } from "../../../../lib/base/core/mod.ts";
-import { STEPS_MARK } from "../../../../lib/messaging/queues/protocol/mod.ts";
+import { type JobWrite, STEPS_MARK } from "../../../../lib/messaging/queues/protocol/mod.ts";
 import type { Job } from "../../../../lib/messaging/queues/client/mod.ts";
 import {
   JOB_ERROR_CHARACTERS,
@@ -26,6 +26,8 @@ async function run(handler: (job: Job) => unknown, fields: object = {}) {
 
 const forever = () => new Promise<never>(() => {});
 const throwing = (error: unknown) => () => Promise.reject(error);
+const written = async (engine: ScriptedEngine) =>
+  (await engine.answer("record"))["writes"] as unknown as JobWrite[];
 
 Deno.test("what a handler returns or throws settles its job", async () => {
   const hostile = Object.defineProperty({}, "code", { get: () => assert(false) });
@@ -43,7 +45,7 @@ Deno.test("what a handler returns or throws settles its job", async () => {
   ];
   for (const [handler, action, text] of cases) {
     const { engine, settlements } = await run(handler);
-    if (engine.ops.includes("save")) await engine.answer("save");
+    if (engine.ops.includes("record")) await engine.answer("record");
     const [settlement] = await settlements();
     assertEquals(settlement?.["action"], action, text);
     assertStringIncludes(JSON.stringify(settlement), text);
@@ -110,19 +112,30 @@ Deno.test("saves go one at a time with rising versions, and before the settlemen
       return isExplicit ? job.done() : undefined;
     });
     const save = { op: "save", queue: "q", token: "1" };
-    assertEquals([engine.ops, job.checkpoint], [["save"], { n: 1 }]);
-    assertEquals(await engine.answer("save"), { ...save, version: 1, checkpoint: { n: 1 } });
+    assertEquals([engine.ops, job.checkpoint], [["record"], { n: 1 }]);
+    assertEquals(await written(engine), [{ token: "1", version: 1, checkpoint: { n: 1 } }]);
     assertEquals(engine.ops, ["save"]);
     assertEquals(await engine.answer("save"), { ...save, version: 2, progress: 50 });
     assertEquals((await settlements()).length, 1);
   }
 });
 
+Deno.test("jobs share a request for small checkpoints, and save a large one alone", async () => {
+  const engine = new ScriptedEngine();
+  const sizes = [10, 10, 5_000];
+  await engine.work((job) => job.step("a", () => "x".repeat(sizes.shift() ?? 0)), {
+    concurrency: 3,
+  });
+  await engine.deliver(3);
+  assertEquals((await written(engine)).map(({ token }) => token), ["1", "2"]);
+  assertEquals((await engine.answer("save"))["token"], "3");
+});
+
 Deno.test("a step runs unless an earlier attempt saved it, and one that throws does not count", async () => {
   const { engine, job } = await run(forever, { checkpoint: { a: "old" } });
   const step = async (name: string, value: unknown) => {
     const running = job.step(name, () => value);
-    await engine.answer("save");
+    await engine.answer("record");
     assertEquals(await outcomeOf(running), value ?? null);
   };
   assertEquals(await outcomeOf(job.step("a", throwing(new Error()))), "old");
@@ -134,8 +147,8 @@ Deno.test("a step runs unless an earlier attempt saved it, and one that throws d
       error: { message: "", name: "RangeError", classes: ["RangeError"] },
     },
   };
-  assertEquals((await engine.answer("save"))["checkpoint"], { a: "old", ...caught });
-  await engine.answer("save");
+  assertEquals((await written(engine))[0]?.checkpoint, { a: "old", ...caught });
+  await engine.answer("record");
   assertEquals(await outcomeOf(retry), 2);
   await step("a", 3);
   await step("b", undefined);
@@ -152,7 +165,7 @@ Deno.test("a step runs unless an earlier attempt saved it, and one that throws d
     "muster.step:muster.step:a#2#1": 5,
   });
   const refused = later(job.step("c", () => 6));
-  await (await engine.next("save")).fail("NOT_HELD");
+  await (await engine.next("record")).fail("NOT_HELD");
   assertEquals(await outcomeOf(refused), "NOT_HELD");
   engine.client.stop();
   assertEquals(await outcomeOf(job.step("d", () => 7)), "SHUTTING_DOWN");
@@ -170,7 +183,7 @@ Deno.test("a failed attempt waits a while for its other steps to be saved", asyn
     if (isStuck) await engine.pass(1);
     else {
       slow.resolve(1);
-      assertEquals((await engine.answer("save"))["checkpoint"], { slow: 1, [STEPS_MARK]: true });
+      assertEquals((await written(engine))[0]?.checkpoint, { slow: 1, [STEPS_MARK]: true });
     }
     assertEquals(await settlements(), [{ token: "1", action: "fail", error: "bad" }]);
   }
