@@ -3,7 +3,12 @@ import type { MembershipService } from "../membership/mod.ts";
 import { hasCrashed, isLive, type ProfileName } from "../membership/swim/mod.ts";
 import type { ClusterIdentity, NodeContext } from "../../base/part/mod.ts";
 import type { MemberCalls, SystemServices } from "../../base/rpc/mod.ts";
-import { type Messages, oneHandler, type PeerPool } from "../../base/transport/mod.ts";
+import {
+  type MessageHandler,
+  type Messages,
+  oneHandler,
+  type PeerPool,
+} from "../../base/transport/mod.ts";
 import type { MemberRole } from "../../base/wire/mod.ts";
 import { AutopilotRunner, type Electorate } from "./autopilot_runner.ts";
 import { Departures } from "./departures.ts";
@@ -380,11 +385,16 @@ export class ConsensusService implements Leadership {
 
   /** The handlers of Raft, leader discovery and departure messages. */
   get messages(): Messages {
+    const raft: MessageHandler = {
+      from: "voter",
+      receive: ({ member: from }, message) => this.#raft.step({ type: "message", from, message }),
+    };
     return {
-      ...oneHandler(CONSENSUS_MESSAGE_TYPES, {
-        from: "voter",
-        receive: ({ member: from }, message) => this.#raft.step({ type: "message", from, message }),
-      }),
+      ...oneHandler(CONSENSUS_MESSAGE_TYPES, raft),
+      "append": {
+        ...raft,
+        carried: () => this.#raft.machine.carried?.map((path) => `entries[].data.${path}`),
+      },
       "master": { from: "voter", receive: ({ member }, told) => this.leaderTold(member, told) },
       "master-query": {
         from: "member",

@@ -1,4 +1,4 @@
-import type { BlobSet, Json, StoredBlob } from "../../base/core/mod.ts";
+import type { BlobSet, CarriedPaths, Json, StoredBlob } from "../../base/core/mod.ts";
 
 /**
  * The state machine that Raft replicates. A higher layer attaches it before the node joins.
@@ -12,6 +12,8 @@ export interface ReplicatedMachine {
    * every replica has reported support for it.
    */
   readonly tables: readonly string[];
+  /** Where `apply` takes large values of a command as `EncodedJson`. Default: nowhere. */
+  readonly carried?: CarriedPaths;
   /** Whether a command of a table was ever applied. From then on every replica must support it. */
   hasUsed(table: string): boolean;
   /**

@@ -1,4 +1,5 @@
 import {
+  type CarriedPaths,
   type Clock,
   type Json,
   MachineRunner,
@@ -33,12 +34,14 @@ export class StateReplica implements ReplicatedMachine {
   /** Callbacks by watch id: see `wakeOnNews`. */
   readonly #wakers = new Map<string, () => void>();
   readonly tables: readonly string[];
+  readonly carried: CarriedPaths;
   readonly #registry: TableRegistry;
   #state: State;
   readonly #watches: Watches;
 
   constructor(clock: Clock, consensus: ConsensusService, registry: TableRegistry) {
     this.tables = registry.further;
+    this.carried = registry.carried;
     this.#registry = registry;
     this.#state = new State(registry);
     this.#watches = new Watches(this.#state);

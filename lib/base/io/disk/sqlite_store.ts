@@ -3,6 +3,7 @@ import {
   type BlobStore,
   type ClusterError,
   type DiskSpace,
+  encodeJson,
   IMAGE_USERS_FORMAT,
   isInteger,
   isJsonObject,
@@ -229,7 +230,7 @@ export class SqliteStore implements Store {
       this.#raiseFormat();
       for (const [at, chunk] of chunks.entries()) {
         const part = first + at;
-        const text = JSON.stringify(chunk);
+        const text = encodeJson(chunk);
         const checksum = checksumOf(`chunk ${index} ${part}`, text);
         this.#sql.run("INSERT INTO chunks VALUES (?, ?, ?, ?)", index, part, text, checksum);
       }
@@ -338,7 +339,7 @@ export class SqliteStore implements Store {
     const last = entries.at(-1)?.index;
     if (first === undefined || last === undefined) return;
     this.#raiseFormat();
-    const text = JSON.stringify(entries);
+    const text = encodeJson(entries);
     const checksum = checksumOf(`log ${first} ${last}`, text);
     this.#sql.run("INSERT INTO log VALUES (?, ?, ?, ?)", first, last, text, checksum);
   }

@@ -129,6 +129,7 @@
  * | versions of keys, their order and history    | `key_value.ts`, `ordered_keys.ts`, `key_history.ts`, `change_log.ts` |
  * | what is refused before the log               | `admission.ts`                             |
  * | validation of keys and values                | `checks.ts`, `json_value.ts`               |
+ * | which values of a command stay unparsed      | `carried_places.ts`                        |
  * | watches                                      | `watches.ts`                               |
  * | expiry of leases and sessions                | `lessor.ts`                                |
  * | when to compact                              | `compaction.ts`                            |

@@ -1,4 +1,4 @@
-import type { JsonObject } from "../../../base/core/mod.ts";
+import type { CarriedPaths, JsonObject } from "../../../base/core/mod.ts";
 import type { CommandError } from "./checks.ts";
 import type { CommandExecutor, Tables } from "./command_executor.ts";
 import type { SnapshotContents, SnapshotHeader, SnapshotSection } from "./snapshot_chunk.ts";
@@ -11,6 +11,11 @@ export interface CommandRule {
   readonly isRepeatable?: true;
   /** Whether the leader adds a random id, `drawnId`, when it proposes it. Default: false. */
   readonly drawsId?: true;
+  /**
+   * Where `parse` and `apply` take large values as `EncodedJson`, such as `jobs[].body`. Replicas
+   * may get different forms, so both must give the same result. Default: nowhere.
+   */
+  readonly carried?: CarriedPaths;
   /** Validates a command. Must be deterministic, and independent of the state. */
   parse(data: JsonObject): CommandError | undefined;
 }

@@ -131,11 +131,11 @@ export class State {
    */
   apply(index: number, data: unknown, table?: string): ApplyResult {
     invariant(index > this.#appliedIndex, "entries are applied in order, once");
-    const known = this.#registry.parse(data, table);
+    const command = this.#registry.readable(data as Command);
+    const known = this.#registry.parse(command, table);
     this.#appliedIndex = index;
     if (table !== undefined) this.#tables.use(table);
     if (known instanceof CommandError) return this.#failed(known);
-    const command = data as Command;
     // An unsecured cluster must ignore the principal, as its replicas of earlier versions do.
     const principal = this.#tables.hasSecrets ? command.principal : undefined;
     if (principal !== undefined && !isNonEmptyString(principal, OWNER_CHARACTERS)) {

@@ -1,5 +1,12 @@
-import { ClusterError, isInteger, isJsonObject, type JsonObject } from "../../../base/core/mod.ts";
+import {
+  type CarriedPaths,
+  ClusterError,
+  isInteger,
+  isJsonObject,
+  type JsonObject,
+} from "../../../base/core/mod.ts";
 import { Blobs } from "./blobs.ts";
+import { type CarriedPlaces, placesOf, plainExcept } from "./carried_places.ts";
 import { bad, type CommandError } from "./checks.ts";
 import { KeySpace } from "./key_space.ts";
 import { LeaseTable } from "./lease_table.ts";
@@ -39,9 +46,12 @@ export interface KnownCommand {
 export class TableRegistry {
   readonly #kinds: readonly TableKind[];
   readonly #commands = new Map<unknown, KnownCommand>();
+  readonly #places = new Map<unknown, CarriedPlaces>();
   readonly #sections = new Set<string>();
   /** The names of the extension tables, which nodes advertise to each other. */
   readonly further: readonly string[];
+  /** Where any command takes large values as `EncodedJson`. */
+  readonly carried: CarriedPaths;
 
   /**
    * Registers the built-in tables, then the extension tables in `further`.
@@ -53,11 +63,19 @@ export class TableRegistry {
     this.#kinds = [...FIRST_TABLES, ...further];
     this.further = further.map(({ name }) => name);
     for (const [place, kind] of this.#kinds.entries()) this.#register(kind, place);
+    const rules = this.#kinds.flatMap(({ commands }) => Object.values(commands));
+    this.carried = [...new Set(rules.flatMap(({ carried }) => carried ?? []))];
   }
 
   /** Looks up a command type. */
   find(type: unknown): KnownCommand | undefined {
     return this.#commands.get(type);
+  }
+
+  /** A command in which only the values that its own rule takes as `EncodedJson` are unparsed. */
+  readable<Data>(data: Data): Data {
+    const type = isJsonObject(data) ? data["type"] : undefined;
+    return plainExcept(data, this.#places.get(type)) as Data;
   }
 
   /**
@@ -110,6 +128,7 @@ export class TableRegistry {
       }
       if (this.#commands.has(type)) throw new TypeError(`Two tables have a command "${type}"`);
       this.#commands.set(type, { rule, further, index: place });
+      if (rule.carried?.length) this.#places.set(type, placesOf(rule.carried));
     }
   }
 }
