@@ -122,6 +122,16 @@ export function comparedTable(figures: readonly ComparedFigure[]): string {
   return layOut([["", "before", "now", "now/before", "spread"], ...rows]);
 }
 
+/** Runs `use` with this tree, labelled `muster`, and with a revision of it, labelled `before`. */
+export async function withVersions<Result>(
+  revision: string | undefined,
+  use: (trees: readonly { root: URL; label: string }[]) => Promise<Result>,
+): Promise<Result> {
+  await using checkout = revision === undefined ? undefined : await Checkout.of(revision);
+  const before = checkout === undefined ? [] : [{ root: checkout.root, label: "before" }];
+  return await use([{ root: HERE, label: "muster" }, ...before]);
+}
+
 /** Another revision of this tree, in a folder that is deleted afterwards. */
 class Checkout implements AsyncDisposable {
   readonly root: URL;

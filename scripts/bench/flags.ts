@@ -1,10 +1,11 @@
 import { readArguments } from "../dev/read_arguments.ts";
+import { INTERFACES, OPERATIONS, type Selection, type Size, SIZES } from "./matrix/cells.ts";
 
 /** What the benchmark can measure, in the order in which it does. */
 export const SECTIONS = [
   ...[
+    "matrix",
     "calls",
-    "streams",
     "workers",
     "programs",
     "secured",
@@ -51,6 +52,9 @@ export const COMPARED_SECTIONS = [
   "direct",
 ] as const;
 
+/** These take `--against` too, if `--only` names them, and keep their peers. */
+const VERSIONED_SECTIONS: readonly Section[] = ["matrix"];
+
 /** One of them. */
 export type ComparedSection = typeof COMPARED_SECTIONS[number];
 
@@ -68,6 +72,8 @@ export interface BenchFlags {
   memory: boolean;
   /** Another revision of this tree, to be measured beside it instead of other programs. */
   against: string | undefined;
+  /** The cells of the matrix. */
+  matrix: Selection;
   json: boolean;
   help: boolean;
 }
@@ -79,8 +85,8 @@ export const HELP =
 Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--memory] [--json]
        deno task bench --against REV [FLAGS]
 
+  matrix   each operation through each interface at four sizes, against etcd, NATS and BullMQ
   calls    calls between two processes, against the faster of two minimal TCP echo servers
-  streams  chunks of one stream, against calls at 64 in flight
   workers  calls through one worker in Python, Node and Go, against the same program on a bare pipe
   programs the cost of supervised programs and their restart time, against supervisord
   secured  calls between members of a secured cluster, against an unsecured one
@@ -119,9 +125,20 @@ Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--
   --rounds N      repetitions, alternating with the baseline; medians are printed (default: 5)
   --memory        writes to nodes without data directories (skips etcd, which always has one)
   --against REV   compare this tree with that revision, in paired runs (calls, workers, start, idle,
-                  writes, queues, direct)
+                  writes, queues, direct; and if named, ${VERSIONED_SECTIONS.join(", ")})
   --json          one JSON document instead of tables
-  -h, --help      this text`;
+  -h, --help      this text
+
+The matrix needs Linux and Node.js, and for its peers npm and unshare. Each list defaults to all:
+
+  --operations LIST  of ${OPERATIONS.join(", ")}
+  --interfaces LIST  of ${INTERFACES.join(", ")}
+  --sizes LIST       of ${Object.keys(SIZES).join(", ")}
+  --nodes LIST       1 for one node, 3 for three secured nodes
+  --targets          only the cells that have a speed target
+  --without-peers    only Muster`;
+
+const LISTS = ["only", "operations", "interfaces", "sizes", "nodes"];
 
 /**
  * Reads the arguments of the benchmark.
@@ -130,9 +147,9 @@ Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--
  */
 export function readFlags(args: readonly string[]): BenchFlags | string {
   const given = readArguments(args, {
-    boolean: ["json", "help", "memory"],
-    string: ["seconds", "rounds", "only", "against"],
-    collect: ["only"],
+    boolean: ["json", "help", "memory", "targets", "without-peers"],
+    string: ["seconds", "rounds", "against", ...LISTS],
+    collect: LISTS,
     alias: { h: "help" },
     default: { seconds: "1", rounds: "5" },
   });
@@ -145,29 +162,37 @@ export function readFlags(args: readonly string[]): BenchFlags | string {
     }
     return value;
   };
-  const named = (given["only"] as string[]).flatMap((names) => names.split(","));
-  for (const name of named) {
-    if (!isSection(name)) faults.push(`--only ${name}: one of ${SECTIONS.join(", ")} is meant`);
-  }
+  const listed = <Name extends string>(flag: string, all: readonly Name[], usual = all) => {
+    const names = (given[flag] as string[]).flatMap((names) => names.split(",")) as Name[];
+    for (const name of names.filter((name) => !all.includes(name))) {
+      faults.push(`--${flag} ${name}: one of ${all.join(", ")} is meant`);
+    }
+    return names.length === 0 ? usual : all.filter((name) => names.includes(name));
+  };
   const against = given["against"] as string | undefined;
-  const known: readonly Section[] = against === undefined ? SECTIONS : COMPARED_SECTIONS;
+  const sections = listed("only", SECTIONS, against === undefined ? SECTIONS : COMPARED_SECTIONS);
+  const known = against === undefined ? SECTIONS : [...COMPARED_SECTIONS, ...VERSIONED_SECTIONS];
   if (against === "") faults.push("--against: a revision is meant, such as HEAD~1");
-  const foreign = named.find((name) => isSection(name) && !known.includes(name));
+  const foreign = sections.find((name) => !known.includes(name));
   if (foreign !== undefined) {
     faults.push(`--only ${foreign}: with --against, one of ${known.join(", ")} is meant`);
   }
   const flags = {
-    sections: new Set(named.length === 0 ? known : named.filter(isSection)),
+    sections: new Set(sections),
     seconds: positive("seconds"),
     rounds: Math.ceil(positive("rounds")),
     memory: given["memory"] === true,
     against,
+    matrix: {
+      operations: listed("operations", OPERATIONS),
+      interfaces: listed("interfaces", INTERFACES),
+      sizes: listed("sizes", Object.keys(SIZES) as Size[]),
+      nodes: listed("nodes", ["1", "3"]).map(Number),
+      onlyTargets: given["targets"] === true,
+      hasPeers: given["without-peers"] !== true,
+    },
     json: given["json"] === true,
     help: given["help"] === true,
   };
   return faults[0] ?? flags;
-}
-
-function isSection(name: string): name is Section {
-  return (SECTIONS as readonly string[]).includes(name);
 }

@@ -21,6 +21,8 @@ import { historyTable, measureHistory } from "./history.ts";
 import { hostsTable, measureHosts } from "./hosts/mod.ts";
 import { imagesTable, measureImages } from "./images.ts";
 import { isolationTable, measureIsolation } from "./isolation.ts";
+import { measureMatrix } from "./matrix/mod.ts";
+import { hasFailure, matrixTable } from "./matrix/report.ts";
 import { measurePostgres, postgresTable } from "./postgres/mod.ts";
 import { measurePrograms } from "./programs/mod.ts";
 import { measureProxy, proxyTable } from "./proxy.ts";
@@ -41,7 +43,6 @@ import { measureWorkers } from "./workers.ts";
 import { measureWrites } from "./writes.ts";
 import { measureSlowDisk, slowDiskTable } from "./slow_disk.ts";
 import { measureSlowLine, slowLineTable } from "./slow_line.ts";
-import { measureStreams, streamTable } from "./streams.ts";
 import { directTables, measureDirect } from "./xatmi/direct.ts";
 import { measureXatmi, xatmiTable } from "./xatmi/mod.ts";
 
@@ -56,6 +57,11 @@ async function measure(flags: BenchFlags): Promise<void> {
     document[section] = result;
     if (!json) console.log(`${table(result)}\n`);
   };
+  if (flags.sections.has("matrix")) {
+    const rows = await measureMatrix(flags);
+    report("matrix", rows, matrixTable);
+    if (hasFailure(rows)) Deno.exitCode = 1;
+  }
   if (against === undefined) await measureBesideOthers(flags, report);
   else {
     for (const section of COMPARED_SECTIONS.filter((name) => flags.sections.has(name))) {
@@ -68,9 +74,6 @@ async function measure(flags: BenchFlags): Promise<void> {
 async function measureBesideOthers(flags: BenchFlags, report: Report): Promise<void> {
   const { sections, seconds, rounds } = flags;
   if (sections.has("calls")) report("calls", await measureCalls(seconds, rounds), callTable);
-  if (sections.has("streams")) {
-    report("streams", await measureStreams(seconds, rounds), streamTable);
-  }
   if (sections.has("workers")) {
     report("workers", await measureWorkers(seconds, rounds), workerTable);
   }

@@ -34,7 +34,7 @@ export async function measureQueues(
       () => measureMuster(client, seconds),
     );
   }
-  const port = startRedis(stack, directory);
+  const port = startRedis(stack, directory)?.port;
   if (port !== undefined) {
     await run("npm", "install", "--silent", "--prefix", directory, ...BULLMQ);
     contenders.set(BASELINE, async () => {
@@ -108,14 +108,22 @@ async function measureMuster(client: ClusterClient, seconds: number): Promise<Sa
   return { ...rates, startMs: median(starts), writeMs: median(writes) };
 }
 
-/** Returns its port, or `undefined` if Redis is not installed. */
-function startRedis(stack: AsyncDisposableStack, directory: string): string | undefined {
+/** Starts a Redis that syncs every write. Returns `undefined` if Redis is not installed. */
+export function startRedis(
+  stack: AsyncDisposableStack,
+  directory: string,
+  tls?: { readonly certificate: string; readonly key: string },
+): { pid: number; port: string } | undefined {
   const port = String(freePort());
   const durable = ["--appendonly", "yes", "--appendfsync", "always", "--save", ""];
-  const args = ["--bind", "127.0.0.1", "--port", port, "--dir", directory, ...durable];
+  const listening = tls === undefined ? ["--port", port] : [
+    ...["--port", "0", "--tls-port", port, "--tls-auth-clients", "no"],
+    ...["--tls-cert-file", tls.certificate, "--tls-key-file", tls.key],
+  ];
+  const args = ["--bind", "127.0.0.1", ...listening, "--dir", directory, ...durable];
   try {
-    stack.use(new Deno.Command("redis-server", { args, stdout: "null" }).spawn());
-    return port;
+    const { pid } = stack.use(new Deno.Command("redis-server", { args, stdout: "null" }).spawn());
+    return { pid, port };
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return undefined;
     throw error;

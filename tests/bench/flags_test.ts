@@ -6,6 +6,7 @@ import {
   type Section,
   SECTIONS,
 } from "../../scripts/bench/flags.ts";
+import { INTERFACES, OPERATIONS } from "../../scripts/bench/matrix/cells.ts";
 
 const DEFAULTS: BenchFlags = {
   sections: new Set(SECTIONS),
@@ -13,6 +14,14 @@ const DEFAULTS: BenchFlags = {
   rounds: 5,
   memory: false,
   against: undefined,
+  matrix: {
+    operations: OPERATIONS,
+    interfaces: INTERFACES,
+    sizes: ["100B", "5kB", "50kB", "400kB"],
+    nodes: [1, 3],
+    onlyTargets: false,
+    hasPeers: true,
+  },
   json: false,
   help: false,
 };
@@ -45,20 +54,21 @@ Deno.test("what makes no sense is told in one line", () => {
   const table: [args: string[], fault: string][] = [
     [
       ["--only", "reads"],
-      "--only reads: one of calls, streams, workers, programs, secured, start, idle, writes, slow-disk, busy-host, engines, queues, workflows, transactions, proxy, slow-line, static, hosts, postgres, pgbench, restores, deploy, exec, isolation, images, backups, standby, logs, history, dev, xatmi, direct, commits, bundle is meant",
+      "--only reads: one of matrix, calls, workers, programs, secured, start, idle, writes, slow-disk, busy-host, engines, queues, workflows, transactions, proxy, slow-line, static, hosts, postgres, pgbench, restores, deploy, exec, isolation, images, backups, standby, logs, history, dev, xatmi, direct, commits, bundle is meant",
     ],
     [
       ["--only", "calls,"],
-      "--only : one of calls, streams, workers, programs, secured, start, idle, writes, slow-disk, busy-host, engines, queues, workflows, transactions, proxy, slow-line, static, hosts, postgres, pgbench, restores, deploy, exec, isolation, images, backups, standby, logs, history, dev, xatmi, direct, commits, bundle is meant",
+      "--only : one of matrix, calls, workers, programs, secured, start, idle, writes, slow-disk, busy-host, engines, queues, workflows, transactions, proxy, slow-line, static, hosts, postgres, pgbench, restores, deploy, exec, isolation, images, backups, standby, logs, history, dev, xatmi, direct, commits, bundle is meant",
     ],
+    [["--sizes", "1MB"], "--sizes 1MB: one of 100B, 5kB, 50kB, 400kB is meant"],
     [["--seconds", "0"], "--seconds 0: a number above 0 is meant"],
     [["--seconds", "Infinity"], "--seconds Infinity: a number above 0 is meant"],
     [["--rounds", "many"], "--rounds many: a number above 0 is meant"],
     [["--rounds="], "--rounds : a number above 0 is meant"],
     [
-      ["--against", "HEAD", "--only", "streams"],
-      "--only streams: with --against, one of calls, workers, start, idle, writes, queues, direct " +
-      "is meant",
+      ["--against", "HEAD", "--only", "proxy"],
+      "--only proxy: with --against, one of calls, workers, start, idle, writes, queues, direct, " +
+      "matrix is meant",
     ],
     [["--against="], "--against: a revision is meant, such as HEAD~1"],
     [["--fast"], "Unknown argument --fast (--help lists what there is)"],

@@ -39,6 +39,6 @@ Deno.test("the benchmark says what it does not understand, and ends as a usage e
   assertEquals(code, 2);
   assertStringIncludes(
     err,
-    "--only everything: one of calls, ",
+    "--only everything: one of matrix, ",
   );
 });

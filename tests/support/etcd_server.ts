@@ -132,12 +132,13 @@ export class EtcdServer implements AsyncDisposable {
 
   #start({ members = 1, flags = {}, isSecured = false }: EtcdServerOptions): void {
     const ports = freePorts(3 * members);
+    const peerScheme = "peer-auto-tls" in flags ? "https" : "http";
     const all = Array.from({ length: members }, (_, index) => {
       const [clients, peers, metrics] = ports.slice(3 * index, 3 * index + 3);
       return {
         name: `etcd-${index + 1}`,
         address: `127.0.0.1:${clients}`,
-        peers: `http://127.0.0.1:${peers}`,
+        peers: `${peerScheme}://127.0.0.1:${peers}`,
         metrics: `http://127.0.0.1:${metrics}`,
       };
     });

@@ -7,6 +7,7 @@
  *
  * @module
  */
+import { runOffline } from "../offline.ts";
 import { medianSample } from "../statistics.ts";
 import { layOut, whole } from "../table.ts";
 import { type Application, Contenders, installPeers } from "./contenders.ts";
@@ -43,16 +44,7 @@ export async function measureWorkflows(
   const directory = await Deno.makeTempDir({ prefix: "muster-bench-" });
   try {
     await installPeers(directory);
-    const args = [
-      ...Deno.uid() === 0 ? ["--net"] : ["--net", "--map-current-user", "--keep-caps"],
-      ...["sh", "-c", 'ip link set lo up && exec "$@"', "sh"],
-      ...[Deno.execPath(), "run", "--allow-all", import.meta.url],
-      ...[directory, `${seconds}`, `${rounds}`],
-    ];
-    const { success, stdout } = await new Deno.Command("unshare", { args, stderr: "inherit" })
-      .output();
-    if (!success) throw new Error("The workflow benchmark failed in its network namespace");
-    return JSON.parse(new TextDecoder().decode(stdout));
+    return await runOffline(import.meta.url, { directory, seconds, rounds });
   } finally {
     await Deno.remove(directory, { recursive: true });
   }
@@ -154,6 +146,6 @@ async function inTurns<Sample extends Record<keyof Sample, number>>(
 }
 
 if (import.meta.main) {
-  const [directory = "", seconds, rounds] = Deno.args;
-  console.log(JSON.stringify(await measureAll(directory, Number(seconds), Number(rounds))));
+  const { directory, seconds, rounds } = JSON.parse(Deno.args[0] ?? "");
+  console.log(JSON.stringify(await measureAll(directory, seconds, rounds)));
 }
