@@ -16,6 +16,7 @@ import {
   KEY_VALUE_SERVICE,
   type KvClient,
   kvClientOf,
+  MEMBER_VALUES,
   PROBE_SERVICE,
   RequestWindow,
 } from "./access/mod.ts";
@@ -109,7 +110,7 @@ export class EmbeddedState implements SharedState {
     );
     this.#engine = engine;
     this.#asked = new TracedEngine(engine, tracer);
-    this.kv = kvClientOf(this.#asked);
+    this.kv = kvClientOf(this.#asked, undefined, MEMBER_VALUES);
     this.leases = new HeldLeases(engine);
     const noLeaderError = (cause: unknown) => this.#route.noLeaderError(cause);
     this.#backups = new Backups(id, ports, this.#replica, consensus, rpc, noLeaderError);
@@ -122,12 +123,12 @@ export class EmbeddedState implements SharedState {
     const holders = new LeaseHolders(this.leases);
     this.services = {
       ...holders.services,
-      ...stateService(STATE_SERVICE, "member")
+      ...stateService(STATE_SERVICE, "member", undefined, registry.carried)
         .offer((request, call: ServedCall) => service.serve(request, call.signal)),
       // A copy of the probe does not bypass the window, unlike this member's own.
       ...PROBE.offer(() => engine.get({ ...WINDOW_PROBE }).then(() => null)),
       ...BACKUP.offer((request) => this.#backups.serve(request)),
-      ...stateService(KEY_VALUE_SERVICE, "anyone", isGroupLock).offer(
+      ...stateService(KEY_VALUE_SERVICE, "anyone", isGroupLock, registry.carried).offer(
         tellingLeader(servedBy(this.#asked, holders), () => {
           const { leader } = consensus;
           return leader === undefined || leader === id ? undefined : addressOf(leader);

@@ -3,6 +3,7 @@ import {
   backoffMs,
   type Clock,
   type Json,
+  plainJson,
   Signal,
   sleep,
   WATCH_POLL_MS,
@@ -124,7 +125,7 @@ export class KeyMirror {
     for (let answer = first;;) {
       const { entries, more } = resultOf(answer);
       for (const { key, value, modRevision } of entries) {
-        keys.set(key, value);
+        keys.set(key, plainJson(value));
         this.#changedAt = Math.max(this.#changedAt, modRevision);
       }
       const after = entries.at(-1)?.key;
@@ -152,7 +153,7 @@ export class KeyMirror {
 
   #apply(event: KeyEvent): void {
     this.#changedAt = event.revision;
-    if (event.type === "put") this.#keys.set(event.key, event.value);
+    if (event.type === "put") this.#keys.set(event.key, plainJson(event.value));
     else this.#keys.delete(event.key);
   }
 }

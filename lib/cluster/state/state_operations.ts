@@ -1,4 +1,4 @@
-import { isJsonObject, type Need } from "../../base/core/mod.ts";
+import { type CarriedPaths, isJsonObject, type Need } from "../../base/core/mod.ts";
 import {
   type Callers,
   expect,
@@ -40,14 +40,18 @@ const commands = expect<readonly Command[]>(
  * validates commands, keys and revisions, so that all replicas and both backends agree.
  *
  * @param isGroupLock see `needsOfCommand`.
+ * @param inCommands where the engine takes large values of a command as `EncodedJson`.
  */
 export function stateService(
   name: string,
   from: Callers["from"],
   isGroupLock?: (name: string) => boolean,
+  inCommands: CarriedPaths = [],
 ): Service<StateRequest, StateAnswer> {
   const needsOf = (each: Command) => needsOfCommand(each, isGroupLock);
-  return tableService(name, { from }, {
+  const carried = inCommands.flatMap((path) => [`body.command.${path}`, `body.commands[].${path}`]);
+  const callers = { from, carried };
+  return tableService(name, callers, {
     apply: {
       request: object({ command }),
       reply: reply<StateAnswers["apply"]>(),

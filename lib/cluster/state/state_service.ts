@@ -28,8 +28,10 @@ import {
   isIdTaken,
   type Outcome,
   refusalOf,
+  storedIfValid,
   type TableRegistry,
   type WatchNews,
+  withValues,
 } from "./store/mod.ts";
 
 /** The service to which members forward a `StateRequest`. */
@@ -153,7 +155,8 @@ export class StateService {
   }
 
   /** Keeps refused commands out of the log, and malformed ones, which every replica would reject. */
-  #proposeNow(command: Command, table?: string): Promise<Outcome> {
+  #proposeNow(given: Command, table?: string): Promise<Outcome> {
+    const command = withValues(this.#registry.readable(given), storedIfValid);
     const known = refusalOf(command) ?? this.#registry.parse(command, table);
     if (known instanceof CommandError) {
       const { revision } = this.#replica.state;

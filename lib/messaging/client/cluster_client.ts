@@ -44,6 +44,7 @@ import {
   type Lock,
   type LockOptions,
   noLeader,
+  REMOTE_VALUES,
   type StateRequest,
   type StateRoute,
 } from "../../cluster/state/access/mod.ts";
@@ -230,7 +231,7 @@ class MemberlessClient implements ClusterClient {
     const engine = new ClientEngine(ports.clock, client);
     const isOver = () => this.#closing.signal.aborted;
     this.#engine = new EmbeddedEngine(ports.clock, new ClientRoute(engine, isOver));
-    this.kv = kvClientOf(this.#engine, client.defaultTimeoutMs);
+    this.kv = kvClientOf(this.#engine, client.defaultTimeoutMs, REMOTE_VALUES);
     this.#leases = new HeldLeases(engine, CLOSED);
     this.#queues = new QueueClient(ports, remoteQueues(client));
     this.#initiator = new Initiator(ports.clock, {

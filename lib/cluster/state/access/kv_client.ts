@@ -17,15 +17,17 @@ import {
   type WatchRequest,
 } from "./engine.ts";
 import { errorOf, resultOf } from "./outcomes.ts";
-import type {
-  Command,
-  CompareAndSet,
-  CompareAndSetResult,
-  KeyEvent,
-  KeyValue,
-  OutcomeOf,
-  Transaction,
-  TransactionResult,
+import { encodedCopy, PARSED_VALUES, type ValuePassing } from "./value_passing.ts";
+import {
+  type Command,
+  type CompareAndSet,
+  type CompareAndSetResult,
+  type KeyEvent,
+  type KeyValue,
+  type OutcomeOf,
+  type Transaction,
+  type TransactionResult,
+  withValues,
 } from "../store/mod.ts";
 
 /** Options for reading a key. */
@@ -130,20 +132,27 @@ export interface KvClient {
 }
 
 /** Wraps an engine in the application API. */
-export function kvClientOf(engine: StateEngine, defaultTimeoutMs?: number): KvClient {
-  return new EngineKvClient(engine, defaultTimeoutMs);
+export function kvClientOf(
+  engine: StateEngine,
+  defaultTimeoutMs?: number,
+  passing: ValuePassing = PARSED_VALUES,
+): KvClient {
+  return new EngineKvClient(engine, defaultTimeoutMs, passing);
 }
 
 /**
- * Copies arguments and results, since an engine may share them with the state. Yields to the event
- * loop now and then, since some engines (and all stopped ones) reply without any I/O.
+ * Copies arguments, which may be sent later, and results that the engine shares with the state.
+ * Yields to the event loop now and then, since some engines (and all stopped ones) reply without
+ * any I/O.
  */
 class EngineKvClient implements KvClient {
   readonly #engine: StateEngine;
   readonly #yielder: RequestYielder;
   readonly #timeoutMs: number | undefined;
+  readonly #passing: ValuePassing;
 
-  constructor(engine: StateEngine, defaultTimeoutMs: number | undefined) {
+  constructor(engine: StateEngine, defaultTimeoutMs: number | undefined, passing: ValuePassing) {
+    this.#passing = passing;
     this.#timeoutMs = defaultTimeoutMs;
     this.#engine = engine;
     this.#yielder = new RequestYielder(engine.clock);
@@ -158,6 +167,15 @@ class EngineKvClient implements KvClient {
     return this.#yielder.take(() => ask(this.#engine));
   }
 
+  #ownEntry<Value>(entry: KeyValue): KeyValue<Value> {
+    return { ...entry, value: this.#passing.own(entry.value) as Value };
+  }
+
+  #ownEvent(event: KeyEvent): KeyEvent {
+    if (event.type !== "put") return { ...event };
+    return { ...event, value: this.#passing.own(event.value) };
+  }
+
   async get<Value = Json>(
     key: string,
     options: ReadKeyOptions = {},
@@ -167,7 +185,7 @@ class EngineKvClient implements KvClient {
     const about = this.#timed({ signal, timeoutMs, traceparent });
     const answer = await this.#ask((engine) => engine.get({ op: "get", key, ...where }, about));
     const { entry } = resultOf(answer);
-    return entry === null ? undefined : copyOfEntry(entry);
+    return entry === null ? undefined : this.#ownEntry(entry);
   }
 
   async list<Value = Json>(
@@ -181,7 +199,7 @@ class EngineKvClient implements KvClient {
       engine.list({ op: "list", prefix, ...where }, about)
     );
     const { entries, more } = resultOf(answer);
-    return { entries: entries.map(copyOfEntry<Value>), more };
+    return { entries: entries.map((entry) => this.#ownEntry<Value>(entry)), more };
   }
 
   async put<Value = Json>(
@@ -191,7 +209,8 @@ class EngineKvClient implements KvClient {
   ): Promise<{ revision: number; version: number }> {
     checkOptions("kv.put", given, PUT_OPTIONS, PUT_ADVICE);
     const { lease, ...options } = given;
-    const put = { type: "put", key, value: copyToSend(value as Json) } as const;
+    const copy = encodedCopy(value as Json, this.#passing) ?? copyToSend(value as Json);
+    const put = { type: "put", key, value: copy } as const;
     const command = lease === undefined ? put : { ...put, lease };
     const outcome = await this.#ask((engine) => engine.apply(command, this.#timed(options)));
     const { version } = resultOf(outcome);
@@ -256,7 +275,7 @@ class EngineKvClient implements KvClient {
       }
       if (!outcome.ok) throw errorOf(outcome.error);
       const { events, nextRevision } = outcome;
-      parts.push(...events.map(copyOfEvent));
+      parts.push(...events.map((event) => this.#ownEvent(event)));
       fromRevision = nextRevision;
       skip = outcome.skip ?? 0;
       if (skip > 0 || parts.length === 0) continue;
@@ -267,9 +286,9 @@ class EngineKvClient implements KvClient {
 
   async apply<C extends Command>(command: C, options: AskOptions = {}): Promise<OutcomeOf<C>> {
     checkOptions("kv.apply", options, ASK_OPTIONS);
-    return copyOf(
-      await this.#ask((engine) => engine.apply(copyToSend(command), this.#timed(options))),
-    );
+    const passing = this.#passing;
+    const copy = copyToSend(withValues(command, (value) => encodedCopy(value, passing) ?? value));
+    return passing.own(await this.#ask((engine) => engine.apply(copy, this.#timed(options))));
   }
 }
 
@@ -280,24 +299,4 @@ function selectorOf(
   if (typeof what === "string") return { key: what };
   checkOptions(`the selector of ${method}`, what, { prefix: true });
   return { prefix: what.prefix };
-}
-
-function copyOf<T>(json: T): T {
-  return JSON.parse(JSON.stringify(json)) as T;
-}
-
-/** Copies a value. Strings and booleans are immutable and need no copy. */
-function copyOfValue(value: Json): Json {
-  if (typeof value === "string" || typeof value === "boolean") return value;
-  const text = JSON.stringify(value) as string | undefined;
-  // The state refuses what is not JSON.
-  return text === undefined ? value : JSON.parse(text) as Json;
-}
-
-function copyOfEntry<Value>(entry: KeyValue): KeyValue<Value> {
-  return { ...entry, value: copyOfValue(entry.value) as Value };
-}
-
-function copyOfEvent(event: KeyEvent): KeyEvent {
-  return event.type === "put" ? { ...event, value: copyOfValue(event.value) } : { ...event };
 }

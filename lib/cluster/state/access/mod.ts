@@ -10,6 +10,7 @@
  * |--------------------------------------------|--------------------------------------------|
  * | requests, replies and the engine interface | `engine.ts`                                |
  * | the key-value API                          | `kv_client.ts`                             |
+ * | copying values to and from a program       | `value_passing.ts`                         |
  * | retries until a leader replies             | `embedded_engine.ts`, `caller_deadline.ts` |
  * | sequence numbers for exactly-once commands | `numbered_commands.ts`                     |
  * | command batching                           | `command_batches.ts`                       |
@@ -85,3 +86,4 @@ export type {
 } from "../store/mod.ts";
 export { PROBE_SERVICE, RequestWindow } from "./request_window.ts";
 export { COMMANDS_TOGETHER } from "./limits.ts";
+export { MEMBER_VALUES, REMOTE_VALUES, type ValuePassing } from "./value_passing.ts";

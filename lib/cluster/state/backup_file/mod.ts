@@ -6,6 +6,7 @@
 import { crc32 } from "node:zlib";
 import {
   ClusterError,
+  encodeJson,
   isInteger,
   type Json,
   type JsonObject,
@@ -29,7 +30,7 @@ export class BackupWriter {
 
   /** The line for the next chunk. */
   chunk(chunk: Json): string {
-    const text = JSON.stringify(chunk);
+    const text = encodeJson(chunk);
     this.#checksum = crc32(text, this.#checksum);
     return `{"part":${this.#parts++},"checksum":${crc32(text)},"chunk":${text}}\n`;
   }

@@ -1,8 +1,8 @@
 import { invariant, type Json } from "../../../base/core/mod.ts";
-import { BULK_DELETE_KEYS, VERSION_BYTES } from "./limits.ts";
+import { BULK_DELETE_KEYS } from "./limits.ts";
 import { RESERVED_PREFIX } from "./checks.ts";
 import { isPut, type PutEvent, type PutVersion, type Version } from "./key_value.ts";
-import { Deletion, type KeyChange } from "./key_history.ts";
+import { Deletion, type KeyChange, tombstoneBytes } from "./key_history.ts";
 import { jsonBytes } from "./json_value.ts";
 import { compareKeys } from "./ordered_keys.ts";
 import type { KeySpace } from "./key_space.ts";
@@ -76,10 +76,10 @@ export class Batch {
     const keys: string[] = [];
     let bytes = 0;
     // One pass, since the time goes into cache misses.
-    this.#space.forEach(prefix, ({ key, tombstoneBytes }) => {
-      if (hasExceptions && isExcepted(key)) return;
-      keys.push(key);
-      bytes += tombstoneBytes;
+    this.#space.forEach(prefix, (put) => {
+      if (hasExceptions && isExcepted(put.key)) return;
+      keys.push(put.key);
+      bytes += put.tombstoneBytes;
     });
     const deletion = new Deletion(this.revision, keys, bytes);
     if (this.changes.length + keys.length < BULK_DELETE_KEYS) {
@@ -135,8 +135,7 @@ export class Batch {
 
 /** Adds a size to an event: at least its JSON length, which is what limits frames and chunks. */
 export function versionOf(event: Version["event"]): Version {
-  const key = jsonBytes(event.key);
   const value = event.type === "put" ? jsonBytes(event.value) : 0;
-  invariant(key !== undefined && value !== undefined, "values are checked before they are put");
-  return { event, bytes: VERSION_BYTES + key + value };
+  invariant(value !== undefined, "values are checked before they are put");
+  return { event, bytes: tombstoneBytes(event.key) + value };
 }

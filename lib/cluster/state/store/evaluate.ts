@@ -32,6 +32,7 @@ export function evaluate(
   const known = registry.parse(command, registry.find(command.type)?.further);
   if (known instanceof CommandError) return known;
   const tables = registry.make();
+  tables.keys.isEncoding = false;
   const versions: Version[] = Array.from(puts, versionOf);
   tables.keys.fill(revision, revision, versions, []);
   for (const lease of leasesOf(command)) tables.leases.add(lease, LEASE_MAX_MS);

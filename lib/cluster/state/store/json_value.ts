@@ -1,4 +1,10 @@
-import { EncodedJson, isJsonObject, type Json } from "../../../base/core/mod.ts";
+import {
+  EncodedJson,
+  isJsonObject,
+  type Json,
+  type JsonObject,
+  plainJson,
+} from "../../../base/core/mod.ts";
 import { VALUE_DEPTH } from "./limits.ts";
 
 /** The UTF-8 length of `JSON.stringify(value)`; `undefined` if not JSON or nested too deeply. */
@@ -32,10 +38,10 @@ function arrayBytes(items: readonly unknown[], depth: number): number | undefine
 }
 
 function objectBytes(value: object, depth: number): number | undefined {
-  const entries = Object.entries(value);
-  let sum = 2 + Math.max(0, entries.length - 1);
-  for (const [name, item] of entries) {
-    const bytes = jsonBytes(item, depth - 1);
+  const names = Object.keys(value);
+  let sum = 2 + Math.max(0, names.length - 1);
+  for (const name of names) {
+    const bytes = jsonBytes((value as JsonObject)[name], depth - 1);
     if (bytes === undefined) return undefined;
     sum += textBytes(name) + 1 + bytes;
   }
@@ -77,13 +83,14 @@ function isLowSurrogate(unit: number): boolean {
 /** Deep equality of JSON values, ignoring the order of fields. */
 export function jsonEquals(left: Json | EncodedJson, right: Json | EncodedJson): boolean {
   if (left === right) return true;
-  if (left instanceof EncodedJson && right instanceof EncodedJson) {
-    if (left.text === right.text) return true;
-    // The order of fields does not change the size.
-    if (left.bytes !== right.bytes) return false;
+  if (left instanceof EncodedJson && right instanceof EncodedJson && left.text === right.text) {
+    return true;
   }
-  if (left instanceof EncodedJson) return jsonEquals(left.parse<Json>(), right);
-  if (right instanceof EncodedJson) return jsonEquals(left, right.parse<Json>());
+  if (left instanceof EncodedJson || right instanceof EncodedJson) {
+    // The order of fields does not change the size.
+    return jsonBytes(left, Infinity) === jsonBytes(right, Infinity) &&
+      jsonEquals(plainJson<Json>(left), plainJson<Json>(right));
+  }
   if (Array.isArray(left)) {
     return Array.isArray(right) && left.length === right.length &&
       left.every((item, i) => jsonEquals(item, right[i] as Json));

@@ -3,6 +3,7 @@ import { jsonBytes } from "./json_value.ts";
 import type { PutEvent, PutVersion, Selector, Version } from "./key_value.ts";
 import { VERSION_BYTES } from "./limits.ts";
 import { bisect, compareKeys, type Keyed } from "./ordered_keys.ts";
+import { storedValue } from "./stored_value.ts";
 
 /**
  * A put, as the key space stores it. The puts of a key form a list, newest first, and a deletion
@@ -27,14 +28,14 @@ export class StoredPut implements Keyed, PutVersion {
   readonly #createRevision: number;
   readonly #version: number;
 
-  /** Copies the fields of a version. */
-  constructor({ event, bytes }: PutVersion) {
+  /** Copies the fields of a version. With `isEncoding`, a large value is kept as text. */
+  constructor({ event, bytes }: PutVersion, isEncoding: boolean) {
     this.key = event.key;
     this.revision = event.revision;
     this.lease = event.lease;
     this.bytes = bytes;
     this.tombstoneBytes = tombstoneBytes(event.key);
-    this.#value = event.value;
+    this.#value = isEncoding ? storedValue(event.value, bytes - this.tombstoneBytes) : event.value;
     this.#createRevision = event.createRevision;
     this.#version = event.version;
   }

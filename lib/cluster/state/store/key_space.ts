@@ -48,6 +48,8 @@ export interface CapturedVersions {
  * Deleted keys are freed afterwards, by `sweep`.
  */
 export class KeySpace {
+  /** Whether large values are kept, and so read, as `EncodedJson`. */
+  isEncoding = true;
   /** The latest put of each key. Deleted keys stay here until they are swept. */
   readonly #latest = new OrderedKeys<StoredPut>();
   /** All versions since the compaction, in order of their revisions. */
@@ -257,7 +259,7 @@ export class KeySpace {
   #apply(change: KeyChange, leases?: LeaseTable): LoggedChange {
     this.#bytes += change.bytes;
     if (change instanceof Deletion) return this.#delete(change, leases);
-    if (isPut(change)) return this.#put(new StoredPut(change), leases);
+    if (isPut(change)) return this.#put(new StoredPut(change, this.isEncoding), leases);
     const { key, revision } = change.event;
     return this.#delete(new Deletion(revision, [key], change.bytes), leases);
   }

@@ -129,7 +129,7 @@
  * | versions of keys, their order and history    | `key_value.ts`, `ordered_keys.ts`, `key_history.ts`, `change_log.ts` |
  * | what is refused before the log               | `admission.ts`                             |
  * | validation of keys and values                | `checks.ts`, `json_value.ts`               |
- * | which values of a command stay unparsed      | `carried_places.ts`                        |
+ * | large values that stay unparsed              | `carried_places.ts`, `stored_value.ts`     |
  * | watches                                      | `watches.ts`                               |
  * | expiry of leases and sessions                | `lessor.ts`                                |
  * | when to compact                              | `compaction.ts`                            |
@@ -201,6 +201,8 @@ export { EPOCH_TABLE, epochOf } from "./epoch_table.ts";
 export { featureGate } from "./feature_gate.ts";
 export { type KeyChanges, stageKeys } from "./staged_keys.ts";
 export { jsonBytes, jsonEquals } from "./json_value.ts";
+export { VALUE_DEPTH } from "./limits.ts";
+export { storedIfValid, withValues } from "./stored_value.ts";
 export {
   type LeaseInfo,
   type ListOptions,

@@ -4,12 +4,12 @@ import {
   type JsonObject,
   REGAINED_REVISIONS,
 } from "../../../base/core/mod.ts";
-import { versionOf } from "./batch.ts";
 import { bad, checkDelete, checkKey, checkPut, CommandError, measureValue } from "./checks.ts";
 import type { Advance, Compact, CompareAndSet, Delete, Put, Transaction } from "./command.ts";
 import type { CommandResult } from "./command_result.ts";
 import type { CommandExecutor, Tables } from "./command_executor.ts";
 import { jsonEquals } from "./json_value.ts";
+import { tombstoneBytes } from "./key_history.ts";
 import type { CapturedVersions } from "./key_space.ts";
 import { entryOf, type KeyEvent, type PutVersion, type Version } from "./key_value.ts";
 import { execute, parseTransaction, put, remove } from "./transaction.ts";
@@ -28,10 +28,18 @@ export const HIGHEST_REVISION: number = Number.MAX_SAFE_INTEGER - REGAINED_REVIS
 type KeyCommand = Put | Delete | CompareAndSet | Transaction | Compact | Advance;
 
 const COMMANDS: Readonly<Record<KeyCommand["type"], CommandRule>> = {
-  put: { proposedBy: "clients", parse: checkPut },
+  put: { proposedBy: "clients", carried: ["value"], parse: checkPut },
   delete: { proposedBy: "clients", parse: checkDelete },
-  cas: { proposedBy: "clients", parse: (data) => checkPut(data) ?? checkExpect(data["expect"]) },
-  transaction: { proposedBy: "clients", parse: parseTransaction },
+  cas: {
+    proposedBy: "clients",
+    carried: ["value", "expect.value"],
+    parse: (data) => checkPut(data) ?? checkExpect(data["expect"]),
+  },
+  transaction: {
+    proposedBy: "clients",
+    carried: ["if[].operand", "then[].value", "else[].value"],
+    parse: parseTransaction,
+  },
   compact: {
     proposedBy: "clients",
     isRepeatable: true,
@@ -213,16 +221,15 @@ function readVersion(item: unknown, low: number, high: number): Version {
   if (!isJsonObject(item) || !isInteger(item["revision"], low, high)) {
     throw malformed("a version is not an object, or not in its place");
   }
-  const isDelete = item["type"] === "delete";
-  const error = checkKey(item["key"]) ?? (isDelete ? undefined : checkPutItem(item));
-  if (error !== undefined) throw malformed(error.error.message);
-  return versionOf(item as unknown as KeyEvent);
+  const bytes = checkKey(item["key"]) ?? (item["type"] === "delete" ? 0 : measurePutItem(item));
+  if (bytes instanceof CommandError) throw malformed(bytes.error.message);
+  const event = item as unknown as KeyEvent;
+  return { event, bytes: tombstoneBytes(event.key) + bytes };
 }
 
-function checkPutItem(item: JsonObject): CommandError | undefined {
+function measurePutItem(item: JsonObject): number | CommandError {
   const isCounted = item["type"] === "put" && isInteger(item["createRevision"], 1) &&
     isInteger(item["version"], 1);
   if (!isCounted) return new CommandError("BAD_MESSAGE", "a put without its revisions");
-  const bytes = measureValue(item["value"]);
-  return bytes instanceof CommandError ? bytes : undefined;
+  return measureValue(item["value"]);
 }

@@ -1,4 +1,4 @@
-import { isInteger, isJsonObject } from "../../../base/core/mod.ts";
+import { encodeJson, isInteger, isJsonObject } from "../../../base/core/mod.ts";
 import type { Blobs } from "./blobs.ts";
 import { SNAPSHOT_CHUNK_BYTES } from "./limits.ts";
 import {
@@ -153,7 +153,7 @@ export function digestOf(all: Iterable<SnapshotChunk>): string {
   let first = 0x811c9dc5;
   let second = 0x9e3779b9;
   for (const chunk of all) {
-    const text = JSON.stringify(chunk);
+    const text = encodeJson(chunk);
     for (let i = 0; i < text.length; i++) {
       const unit = text.charCodeAt(i);
       first = Math.imul(first ^ unit, 0x01000193);

@@ -1,4 +1,5 @@
 import {
+  EncodedJson,
   isInteger,
   isJsonObject,
   type Json,
@@ -219,10 +220,15 @@ function valueHolds(value: Json, operator: Compare["operator"], operand: Json): 
   if (typeof value === "number" && typeof operand === "number") {
     return orderHolds(value - operand, operator);
   }
-  if (typeof value === "string" && typeof operand === "string") {
-    return orderHolds(compareKeys(value, operand), operator);
-  }
-  return false;
+  const left = stringIn(value);
+  const right = stringIn(operand);
+  if (left === undefined || right === undefined) return false;
+  return orderHolds(compareKeys(left, right), operator);
+}
+
+function stringIn(value: Json | EncodedJson): string | undefined {
+  if (typeof value === "string") return value;
+  return value instanceof EncodedJson && value.text.startsWith('"') ? value.parse() : undefined;
 }
 
 function orderHolds(difference: number, operator: Compare["operator"]): boolean {
