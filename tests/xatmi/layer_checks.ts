@@ -15,7 +15,11 @@ const LAYERS: readonly (readonly [layer: string, directory: string, files: strin
     "",
     "call tx_state open_stream stream request direct_client direct_exchange direct_grant direct_tickets",
   ],
-  ["features", "", "transaction postgres_pool sql_branch participant queue events services"],
+  [
+    "features",
+    "",
+    "transaction postgres_pool sql_branch participant queue publisher events services",
+  ],
   ["worker", "", "direct_worker answer worker"],
   ["errors and logging", "xatmi/", "error log system utility defaults vendor"],
   ["buffers", "xatmi/", "buffer"],

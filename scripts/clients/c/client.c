@@ -63,6 +63,12 @@ void muster_client_end_attachments(muster_client *client) {
     }
 }
 
+void muster_attach_last(muster_client *client, muster_attachment *attachment) {
+    muster_attachment **place = &client->attachments;
+    while (*place) place = &(*place)->next;
+    *place = attachment;
+}
+
 void muster_remove_attachment(muster_client *client, muster_attachment *attachment) {
     muster_attachment **place = &client->attachments;
     while (*place != attachment) place = &(*place)->next;

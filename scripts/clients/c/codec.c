@@ -7,7 +7,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { MESSAGE_DEPTH = 64, NUMBER_BYTES = 40 };
+enum {
+    MESSAGE_DEPTH = 64,
+    NUMBER_BYTES = 40,
+    IS_ENCODED = 1 << 14, /* in the type of a raw value, far above cJSON's own flags */
+};
+
+cJSON *muster_encoded(const char *text) {
+    cJSON *value = muster_allocated(cJSON_CreateRaw(text));
+    value->type |= IS_ENCODED;
+    return value;
+}
 
 cJSON *muster_integer(int64_t value) {
     /* From 17 digits on, a node may print even an exact double with other digits. */
@@ -115,19 +125,60 @@ muster_error *muster_encode_string(muster_buffer *out, const char *text) {
     return NULL;
 }
 
-/* Writes text that parses back to the same double. */
+/* Finds the fewest digits that parse back to a positive value: digits * 10 ^ *exponent. */
+static int64_t decimal_digits(double value, int *exponent) {
+    /* Most values have few decimals, and the division rounds as parsing them would. */
+    int64_t digits = value < 1e9 ? (int64_t)(value * 1e6 + 0.5) : 0;
+    *exponent = -6;
+    if ((double)digits / 1e6 != value) {
+        char text[NUMBER_BYTES];
+        int decimals = 14;
+        for (;; decimals++) {
+            snprintf(text, sizeof text, "%.*e", decimals, value);
+            if (decimals == 16 || strtod(text, NULL) == value) break;
+        }
+        const char *at = text;
+        for (digits = 0; *at != 'e'; at++) { /* The decimal point is the locale's. */
+            if (*at >= '0' && *at <= '9') digits = 10 * digits + (*at - '0');
+        }
+        *exponent = atoi(at + 1) - decimals;
+    }
+    for (; digits % 10 == 0; digits /= 10) ++*exponent;
+    return digits;
+}
+
+/* Writes a number as JavaScript does, in which form a node can pass it on without parsing it.
+ * ECMA-262, Number::toString. */
 static muster_error *encode_number(muster_buffer *out, double value) {
+    static const char zeros[] = "00000000000000000000";
     if (!isfinite(value)) return unsendable("NaN or infinity");
     if (value > -1e15 && value < 1e15 && value == (double)(int64_t)value) {
         muster_append_integer(out, (int64_t)value);
         return NULL;
     }
-    char text[NUMBER_BYTES];
-    snprintf(text, sizeof text, "%.15g", value);
-    if (strtod(text, NULL) != value) snprintf(text, sizeof text, "%.16e", value);
-    char *comma = strchr(text, ','); /* the locale's decimal point */
-    if (comma) *comma = '.';
-    muster_append_text(out, text);
+    if (value < 0) muster_append_text(out, "-");
+    int exponent;
+    char room[NUMBER_BYTES];
+    muster_buffer digits = {.data = room, .capacity = sizeof room};
+    muster_append_integer(&digits, decimal_digits(value < 0 ? -value : value, &exponent));
+    int point = (int)digits.end + exponent;
+    bool is_scientific = point > 21 || point < -5;
+    if (!is_scientific && point <= 0) {
+        muster_append(out, "0.00000", (size_t)(2 - point));
+        muster_append(out, room, digits.end);
+    } else if (!is_scientific && exponent >= 0) {
+        muster_append(out, room, digits.end);
+        muster_append(out, zeros, (size_t)exponent);
+    } else {
+        size_t whole = is_scientific ? 1 : (size_t)point;
+        muster_append(out, room, whole);
+        if (whole < digits.end) muster_append_text(out, ".");
+        muster_append(out, room + whole, digits.end - whole);
+    }
+    if (is_scientific) {
+        muster_append_text(out, point > 0 ? "e+" : "e");
+        muster_append_integer(out, point - 1);
+    }
     return NULL;
 }
 
@@ -162,6 +213,10 @@ muster_error *muster_encode(muster_buffer *out, const cJSON *value, int depth) {
     case cJSON_Object: return encode_children(out, value, depth);
     case cJSON_Raw: {
         const char *text = value->valuestring;
+        if (value->type & IS_ENCODED) {
+            muster_append_text(out, text);
+            return NULL;
+        }
         if (!text || text[strspn(text, "-0123456789")])
             return unsendable("raw JSON: parse it first");
         return muster_error_new("BAD_REQUEST", "%s would arrive as a double: send a string", text);

@@ -32,6 +32,14 @@ muster_error *muster_error_from(const cJSON *message) {
     return error;
 }
 
+muster_error *muster_error_copy(const muster_error *error) {
+    muster_error *copy = muster_error_new(error->code, "%s", error->message);
+    copy->retryable = error->retryable;
+    copy->details = cJSON_Duplicate(error->details, true);
+    copy->is_unstarted = error->is_unstarted;
+    return copy;
+}
+
 muster_error *muster_retryable(muster_error *error) {
     error->retryable = true;
     return error;
@@ -72,6 +80,11 @@ void *muster_report(muster_error **out, muster_error *error) {
 
 bool muster_in_doubt(const muster_error *error) {
     return error && strcmp(muster_string_at(error->details, "outcome"), "unknown") == 0;
+}
+
+bool muster_is_invalid(const muster_error *error) {
+    return !muster_in_doubt(error) &&
+           (strcmp(error->code, "BAD_REQUEST") == 0 || strcmp(error->code, "TOO_LARGE") == 0);
 }
 
 bool muster_not_started(const muster_error *error) { return error && error->is_unstarted; }

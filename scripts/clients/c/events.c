@@ -28,17 +28,19 @@ struct muster_subscription {
 static cJSON *post(muster_client *client, const char *topic, const cJSON *body, bool wait,
                    const char *token, const muster_options *given, muster_error **error) {
     if (!topic) return muster_report(error, muster_missing("topic"));
-    cJSON *event = muster_object_with("topic", topic), *request = muster_new_object();
-    muster_put(event, "body", muster_copy(body));
-    muster_put(request, "events", muster_array_of(event));
-    muster_put(request, "wait", cJSON_CreateBool(wait));
-    muster_put_string(request, "tx", token);
     muster_options options = {.outside = true};
     if (given) {
         options.timeout_ms = given->timeout_ms;
         options.parent = given->parent;
         options.traceparent = given->traceparent;
     }
+    muster_error *delay = muster_await_posted(client, &options); /* It must not overtake those. */
+    if (delay) return muster_report(error, delay);
+    cJSON *event = muster_object_with("topic", topic), *request = muster_new_object();
+    muster_put(event, "body", muster_borrow(body));
+    muster_put(request, "events", muster_array_of(event));
+    muster_put(request, "wait", cJSON_CreateBool(wait));
+    muster_put_string(request, "tx", token);
     cJSON *reply = muster_request(client, "muster.publish", request, &options, error);
     cJSON_Delete(request);
     return reply;

@@ -123,6 +123,7 @@ typedef struct muster_waiter muster_waiter;
 typedef struct muster_worker muster_worker;
 typedef struct muster_connector muster_connector;
 typedef struct muster_consumers muster_consumers;
+typedef struct muster_publisher muster_publisher;
 typedef struct muster_route muster_route;
 typedef struct muster_tickets muster_tickets;
 
@@ -155,6 +156,7 @@ struct muster_client {
     muster_route *routes; /* or NULL */
     void (*free_routes)(muster_route *routes);
     muster_consumers *consumers;
+    muster_publisher *publisher; /* or NULL */
     cJSON *ended_transactions; /* ids for the next begin to acknowledge, or NULL */
 };
 
@@ -224,6 +226,9 @@ struct muster_call {
 
 muster_error *muster_error_from(const cJSON *message);
 muster_error *muster_missing(const char *what);
+muster_error *muster_error_copy(const muster_error *error);
+/* Whether a request had no effect because of what it contains. */
+bool muster_is_invalid(const muster_error *error);
 /* These change and return their error. `name` is a string literal. */
 muster_error *muster_retryable(muster_error *error);
 muster_error *muster_unstarted(muster_error *error);
@@ -261,6 +266,8 @@ cJSON *muster_decode(char *line, bool *is_lossy);
 muster_error *muster_lossy_error(const char *code);
 /* Returns an error if the value would not arrive unchanged. A message has the depth 1. */
 muster_error *muster_encode(muster_buffer *out, const cJSON *value, int depth);
+/* A value that muster_encode writes as it is: a copy of what that has written before. */
+cJSON *muster_encoded(const char *text);
 /* Whether muster_encode would take a value that was parsed. */
 bool muster_is_sendable(const cJSON *value, int depth);
 muster_error *muster_encode_string(muster_buffer *out, const char *text);
@@ -283,6 +290,8 @@ cJSON *muster_object_with(const char *name, const char *value);
 cJSON *muster_array_of(cJSON *item);
 /* NULL becomes null. */
 cJSON *muster_copy(const cJSON *value);
+/* Like muster_copy, but shares the content with `value`, which must outlive it. */
+cJSON *muster_borrow(const cJSON *value);
 /* These return "" and 0 for a missing field. */
 const char *muster_string_at(const cJSON *object, const char *name);
 double muster_number_at(const cJSON *object, const char *name);
@@ -316,6 +325,8 @@ muster_error *muster_check_client(const muster_client *client);
 void muster_client_end_attachments(muster_client *client);
 /* No other thread may use the client any more. Not locked. */
 void muster_client_destroy(muster_client *client);
+/* Adds one that ends after those that the client has now, and after all subscriptions. */
+void muster_attach_last(muster_client *client, muster_attachment *attachment);
 void muster_remove_attachment(muster_client *client, muster_attachment *attachment);
 /* Sends and receives once. Nobody else may be polling. */
 void muster_poll(muster_client *client, int64_t deadline);
@@ -393,6 +404,11 @@ const char *muster_token_of(const muster_options *options);
 muster_error *muster_tx_add(muster_tx *tx, const char *kind, cJSON *effect);
 /* Calls `ended` once the transaction is over; `is_committed` if it certainly committed. */
 void muster_tx_on_end(muster_tx *tx, void (*ended)(void *data, bool is_committed), void *data);
+
+/* publisher.c */
+
+/* Waits until the earlier events of muster_post_async are answered. */
+muster_error *muster_await_posted(muster_client *client, const muster_options *options);
 
 /* config.c */
 

@@ -29,6 +29,16 @@ cJSON *muster_copy(const cJSON *value) {
     return muster_allocated(value ? cJSON_Duplicate(value, true) : cJSON_CreateNull());
 }
 
+cJSON *muster_borrow(const cJSON *value) {
+    cJSON *reference = muster_allocated(cJSON_CreateNull());
+    if (!value) return reference;
+    *reference = *value;
+    reference->next = reference->prev = NULL;
+    reference->string = NULL;
+    reference->type |= cJSON_IsReference;
+    return reference;
+}
+
 bool muster_has_string(const cJSON *array, const char *wanted) {
     for (const cJSON *each = array ? array->child : NULL; each; each = each->next) {
         if (cJSON_IsString(each) && strcmp(each->valuestring, wanted) == 0) return true;

@@ -217,9 +217,10 @@ typedef struct muster_options {
 /* Returns a client that has reached a member, or NULL. `config` may be NULL. */
 muster_client *muster_connect(const muster_config *config, muster_error **error);
 
-/* Waits for detached calls, for at most the default timeout, then disconnects. Frees the client and
- * its subscriptions. First end its other calls, transactions and jobs. Accepts NULL. In a child of
- * fork it does nothing to the parent's client. */
+/* Waits for the events of muster_post_async, for about 10 s at most, and for detached calls, for at
+ * most the default timeout. Then it disconnects, and frees the client and its subscriptions. First
+ * end its other calls, transactions and jobs. Accepts NULL. In a child of fork it does nothing to
+ * the parent's client. */
 void muster_close(muster_client *client);
 
 /* The worker's own client. Any thread may use it until muster_serve returns. Do not close it. */
@@ -369,6 +370,10 @@ bool muster_job_cancelled(const muster_job *job);
  * that describes the failure. After an error the job may be delivered again. */
 muster_error *muster_settle(muster_job *job, muster_settlement how, const cJSON *value);
 
+/* Like muster_settle, and takes the queue's next job in the same request. It sets `*job` to that
+ * job, even after an error, or to NULL: it does not wait for one, so then call muster_dequeue. */
+muster_error *muster_settle_and_take(muster_job **job, muster_settlement how, const cJSON *value);
+
 /* Hands the job to a transaction of the same client: it is done if that commits, and otherwise the
  * attempt fails. `result` may be NULL. */
 muster_error *muster_tx_done(muster_tx *tx, muster_job *job, const cJSON *result);
@@ -387,6 +392,16 @@ typedef void (*muster_listener)(const cJSON *event, void *data);
  * event is not part of a transaction. */
 cJSON *muster_post(muster_client *client, const char *topic, const cJSON *body, bool wait,
                    const muster_options *options, muster_error **error);
+
+/* Queues an event and returns, so that a loop of events shares requests. Only muster_flush tells
+ * whether a member has it: call that, or muster_close, before the program ends, and in a worker
+ * before the handler returns. With 16 MiB queued, it waits for room. */
+muster_error *muster_post_async(muster_client *client, const char *topic, const cJSON *body);
+
+/* Returns NULL once a member has the earlier events of muster_post_async, and bound queues have
+ * stored them. Otherwise it returns the first error since the last flush, whose details.lost counts
+ * the events that have failed. */
+muster_error *muster_flush(muster_client *client);
 
 /* Like muster_post, and waits until the transactional subscribers have done their work in the
  * transaction of `options`. Others get the event at once. An error makes it abort-only, except

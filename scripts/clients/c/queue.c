@@ -13,7 +13,19 @@ enum {
     IDLE_CONSUMER_MS = 5000, /* an unused consumer is kept this long for the next dequeue */
     CONSUMER_JOBS = 1000,    /* the most that one consumer may hold */
     ERROR_BYTES = 4096,      /* what the cluster keeps of an error */
+    GATHER_MS = 1,           /* at most, for the threads of one request to come back for the next */
 };
+
+/* A thread's part in a request that settles jobs, and takes those that are ready. */
+typedef struct turn {
+    struct turn *next;
+    const cJSON *settlement; /* or NULL */
+    bool wants_job;
+    /* The thread that sends the request sets these. */
+    bool is_over, is_lossy;
+    muster_job *job;
+    muster_error *error;
+} turn;
 
 /* The client's mutex guards what changes. Only the heartbeat thread frees a consumer. */
 typedef struct consumer {
@@ -25,6 +37,15 @@ typedef struct consumer {
     size_t job_count;
     bool is_taking;
     bool is_retired; /* it takes no more jobs */
+    bool is_busy;    /* its last take got all the jobs that it asked for */
+
+    /* Threads share one request at a time. */
+    turn *turns; /* those for the next, newest first */
+    size_t turn_count, expected_turns;
+    size_t sharers; /* threads whose turn is not over, or that have yet to notice */
+    int64_t gather_until;
+    bool is_exchanging;
+    pthread_cond_t exchanged;
 } consumer;
 
 struct muster_job {
@@ -116,7 +137,7 @@ cJSON *muster_enqueue(muster_client *client, const char *queue, const cJSON *bod
     muster_error *error = check_enqueue(queue, job_options);
     if (error) return muster_report(out, muster_unstarted(error));
     cJSON *job = job_options ? muster_copy(job_options) : muster_new_object();
-    muster_put(job, "body", muster_copy(body));
+    muster_put(job, "body", muster_token_of(options) ? muster_copy(body) : muster_borrow(body));
     if (muster_token_of(options)) {
         muster_put_string(job, "queue", queue);
         error = options->tx && options->tx->effects ? muster_tx_add(options->tx, "jobs", job)
@@ -191,6 +212,7 @@ static void close_consumer(muster_consumers *all, consumer *self) {
         self->jobs = job->next;
         cJSON_Delete(job->message);
     }
+    pthread_cond_destroy(&self->exchanged);
     free(self->queue);
     free(self->id);
     free(self);
@@ -212,7 +234,7 @@ static void *run_heartbeats(void *argument) {
         }
         bool is_spent =
             due->is_retired || due->held_until <= now || now - due->used_at > IDLE_CONSUMER_MS;
-        if (all->is_ending || (is_spent && !due->is_taking && !due->jobs)) {
+        if (all->is_ending || (is_spent && !due->is_taking && !due->jobs && !due->sharers)) {
             close_consumer(all, due);
         } else {
             send_heartbeat(due);
@@ -245,12 +267,15 @@ static muster_error *start_heartbeats(muster_client *client) {
         free(all);
         return error;
     }
-    /* It ends last, since a listener may hold jobs. */
-    muster_attachment **place = &client->attachments;
-    while (*place) place = &(*place)->next;
-    *place = &all->attachment;
+    muster_attach_last(client, &all->attachment); /* A listener may hold jobs. */
     client->consumers = all;
     return NULL;
+}
+
+/* Locked. */
+static bool can_take(const consumer *self, const char *queue, size_t most_jobs) {
+    return !self->is_retired && self->job_count < most_jobs && strcmp(self->queue, queue) == 0 &&
+           self->held_until > muster_now();
 }
 
 /* Returns a consumer on which only this thread takes jobs, or NULL. */
@@ -260,10 +285,8 @@ static consumer *borrow_consumer(muster_client *client, const char *queue, size_
     pthread_mutex_lock(&client->mutex);
     *error = client->consumers ? NULL : start_heartbeats(client);
     consumer *self = *error ? NULL : client->consumers->first;
-    while (self && (self->is_taking || self->is_retired || self->held_until <= now ||
-                    self->job_count >= most_jobs || strcmp(self->queue, queue) != 0)) {
+    while (self && (self->is_taking || self->sharers || !can_take(self, queue, most_jobs)))
         self = self->next;
-    }
     if (self) self->is_taking = true;
     pthread_mutex_unlock(&client->mutex);
     if (self || *error) return self;
@@ -273,6 +296,7 @@ static consumer *borrow_consumer(muster_client *client, const char *queue, size_
     self = muster_allocated(malloc(sizeof *self));
     *self = (consumer){
         .client = client, .is_taking = true, .lease_ms = muster_count_at(opened, "leaseMs")};
+    muster_condition_init(&self->exchanged);
     self->queue = muster_allocated(strdup(queue));
     self->id = muster_allocated(strdup(muster_string_at(opened, "consumer")));
     self->held_until = now + self->lease_ms - LEASE_MARGIN_MS;
@@ -294,38 +318,169 @@ static void retire(consumer *self) {
     if (self->client->consumers) pthread_cond_signal(&self->client->consumers->changed);
 }
 
+static cJSON *take_request(const consumer *self, size_t most) {
+    cJSON *request = consumer_request(self, "take");
+    muster_put(request, "cursor", cJSON_CreateNumber((double)self->cursor));
+    muster_put(request, "max", cJSON_CreateNumber((double)most));
+    return request;
+}
+
+/* Locked. Ends a take, whose reply is NULL if it has failed. Returns whether its jobs may run:
+ * after a pause of this process, they may belong to another consumer. */
+static bool end_take(consumer *self, const cJSON *reply, size_t most) {
+    self->used_at = muster_now();
+    self->is_taking = false;
+    self->is_busy = (size_t)cJSON_GetArraySize(cJSON_GetObjectItem(reply, "jobs")) >= most;
+    if (reply) self->cursor = muster_count_at(reply, "cursor");
+    return reply && self->held_until > self->used_at;
+}
+
+/* Locked. Moves the first job out of a take's reply. */
+static muster_job *hold_next(consumer *self, const cJSON *reply) {
+    cJSON *message = cJSON_DetachItemFromArray(cJSON_GetObjectItem(reply, "jobs"), 0);
+    if (!message) return NULL;
+    int64_t run_ms = muster_count_at(reply, "runTimeoutMs");
+    muster_job *job = muster_allocated(malloc(sizeof *job));
+    *job =
+        (muster_job){self->jobs, self, message, run_ms > 0 ? self->used_at + run_ms : NEVER, false};
+    self->jobs = job;
+    self->job_count++;
+    return job;
+}
+
 /* Gives the consumer back. */
 static muster_job *take(consumer *self, const char *id, int64_t deadline, bool *is_lossy,
                         muster_error **error) {
     muster_client *client = self->client;
-    cJSON *request = consumer_request(self, "take");
-    muster_put(request, "cursor", cJSON_CreateNumber((double)self->cursor));
-    muster_put(request, "max", cJSON_CreateNumber(1));
+    cJSON *request = take_request(self, 1);
     muster_put_string(request, "job", id);
     muster_retry retry = {.is_lossy = is_lossy,
                           .wait_until = muster_min(deadline, muster_now() + MAX_WAIT_MS)};
     cJSON *reply = ask(client, request, retry, error);
-    cJSON *message = cJSON_DetachItemFromArray(cJSON_GetObjectItem(reply, "jobs"), 0);
-    int64_t now = muster_now(), run_ms = muster_count_at(reply, "runTimeoutMs");
-    muster_job *job = NULL;
     pthread_mutex_lock(&client->mutex);
-    /* After a pause of this process, the job may belong to another consumer. */
-    if (reply && self->held_until <= now) {
+    bool may_run = end_take(self, reply, 1);
+    muster_job *job = may_run ? hold_next(self, reply) : NULL;
+    if (reply && !may_run)
         *error = muster_error_new("LEASE_NOT_FOUND", "The consumer's lease has expired");
-        cJSON_Delete(message);
-    } else if (message) {
-        job = muster_allocated(malloc(sizeof *job));
-        *job = (muster_job){self->jobs, self, message, run_ms > 0 ? now + run_ms : NEVER, false};
-        self->jobs = job;
-        self->job_count++;
-    }
     if (*error) retire(self);
-    self->cursor = muster_count_at(reply, "cursor");
-    self->used_at = now;
-    self->is_taking = false;
     pthread_mutex_unlock(&client->mutex);
     cJSON_Delete(reply);
     return job;
+}
+
+static muster_error *refusal_of(const cJSON *settlement, const cJSON *reply) {
+    const cJSON *refusal = cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItem(reply, "refused"),
+                                                            muster_string_at(settlement, "token"));
+    /* "settled" means that an attempt whose reply was lost took effect. */
+    const cJSON *settled = cJSON_GetObjectItem(cJSON_GetObjectItem(refusal, "details"), "settled");
+    return refusal && !cJSON_IsTrue(settled) ? muster_error_from(refusal) : NULL;
+}
+
+/* Locked, and unlocks meanwhile. Sends the settlements of some turns, and takes up to `most` jobs
+ * for them without waiting. */
+static void exchange(consumer *self, turn *first, size_t most) {
+    cJSON *settle = muster_array_of(NULL);
+    for (turn *each = first; each; each = each->next) {
+        if (each->settlement) cJSON_AddItemToArray(settle, muster_borrow(each->settlement));
+    }
+    if (most == 0 && !settle->child) {
+        cJSON_Delete(settle);
+        return;
+    }
+    cJSON *request = most > 0 ? take_request(self, most) : new_request("settle", self->queue);
+    muster_put(request, "settle", settle);
+    if (most > 0) self->is_taking = true;
+    bool is_lossy = false;
+    muster_error *error;
+    pthread_mutex_unlock(&self->client->mutex);
+    cJSON *reply = ask(self->client, request, (muster_retry){.is_lossy = &is_lossy}, &error);
+    pthread_mutex_lock(&self->client->mutex);
+    bool may_run = most > 0 && end_take(self, reply, most);
+    if (most > 0 && !may_run && !(error && muster_is_invalid(error))) retire(self);
+    if (is_lossy) self->is_busy = false;
+    /* An invalid settlement, or a take that is refused, must not fail the others. */
+    bool must_split = error && !error->retryable && (most > 0 || first->next);
+    for (turn *each = first; each; each = each->next) {
+        if (must_split) {
+            turn alone = {.settlement = each->settlement};
+            exchange(self, &alone, 0);
+            each->error = alone.error;
+        } else if (error) {
+            each->error = muster_error_copy(error);
+        } else if (each->settlement) {
+            each->error = refusal_of(each->settlement, reply);
+        }
+        if (each->wants_job && may_run) each->job = hold_next(self, reply);
+        each->is_lossy = is_lossy;
+    }
+    muster_error_free(error);
+    cJSON_Delete(reply);
+}
+
+/* Locked, and unlocks meanwhile. Sends the request for all turns that wait. */
+static void lead(consumer *self) {
+    turn *first = NULL;
+    size_t count = self->turn_count, wanted = 0;
+    for (turn *each; (each = self->turns); first = each) {
+        self->turns = each->next;
+        each->next = first;
+        wanted += each->wants_job;
+    }
+    self->turn_count = 0;
+    self->is_exchanging = true;
+    bool may_take = !self->is_taking && can_take(self, self->queue, CONSUMER_JOBS);
+    size_t room = may_take ? CONSUMER_JOBS - self->job_count : 0;
+    exchange(self, first, wanted < room ? wanted : room);
+    for (turn *each = first; each; each = each->next) each->is_over = true;
+    self->is_exchanging = false;
+    self->expected_turns = count + self->turn_count;
+    self->gather_until = muster_now() + GATHER_MS;
+    pthread_cond_broadcast(&self->exchanged);
+}
+
+/* Locked, and unlocks meanwhile. */
+static void take_turn(consumer *self, turn *mine) {
+    mine->next = self->turns;
+    self->turns = mine;
+    self->turn_count++;
+    self->sharers++;
+    while (!mine->is_over) {
+        if (!self->is_exchanging &&
+            (self->turn_count >= self->expected_turns || muster_now() >= self->gather_until)) {
+            lead(self);
+        } else {
+            muster_wait_until(&self->exchanged, &self->client->mutex,
+                              self->is_exchanging ? NEVER : self->gather_until);
+        }
+    }
+    self->sharers--;
+}
+
+/* Locked. The consumer on which threads take together while the queue has a backlog, or NULL. */
+static consumer *busy_consumer(const muster_client *client, const char *queue) {
+    consumer *self = client->consumers ? client->consumers->first : NULL;
+    while (self && !(self->is_busy && (!self->is_taking || self->is_exchanging) &&
+                     can_take(self, queue, CONSUMER_JOBS))) {
+        self = self->next;
+    }
+    return self;
+}
+
+/* It is not known which job of a lossy reply was changed, so each must be taken again alone. */
+static muster_job *job_of(const turn *mine) {
+    if (!mine->job || !mine->is_lossy) return mine->job;
+    muster_error_free(muster_settle(mine->job, MUSTER_JOB_RELEASE, NULL));
+    return NULL;
+}
+
+static muster_job *take_shared(muster_client *client, const char *queue, muster_error **error) {
+    turn mine = {.wants_job = true};
+    pthread_mutex_lock(&client->mutex);
+    consumer *self = busy_consumer(client, queue);
+    if (self) take_turn(self, &mine);
+    pthread_mutex_unlock(&client->mutex);
+    muster_report(error, mine.error);
+    return job_of(&mine);
 }
 
 static muster_job *dequeue(muster_client *client, const char *queue, const char *id, int wait_ms,
@@ -333,7 +488,8 @@ static muster_job *dequeue(muster_client *client, const char *queue, const char 
     muster_error *error = queue ? muster_check_client(client) : muster_missing("queue name");
     if (error) return muster_report(out, error);
     int64_t deadline = muster_deadline(wait_ms);
-    muster_job *job = NULL;
+    muster_job *job = id ? NULL : take_shared(client, queue, &error);
+    if (error && muster_now() < deadline) error = muster_report(NULL, error); /* It may pass. */
     bool is_lossy = false;
     for (int lost_leases = 0; !job && !error;) {
         /* A job that is suspected of a crash goes only to a consumer without others. */
@@ -393,32 +549,43 @@ static void free_job(muster_job *job, bool may_be_held) {
     free(job);
 }
 
-muster_error *muster_settle(muster_job *job, muster_settlement how, const cJSON *value) {
+/* Takes the next job too, unless `next` is NULL. */
+static muster_error *settle(muster_job *job, muster_settlement how, const cJSON *value,
+                            muster_job **next) {
     static const char *const actions[] = {"done", "fail", "dead", "release"};
     if (!job) return muster_missing("job");
-    const char *token = muster_string_at(job->message, "token");
+    consumer *holder = job->holder;
+    muster_client *client = holder->client;
+    muster_error *error = muster_check_client(client);
+    if (error) return error;
     cJSON *settlement =
         muster_object_with("action", (unsigned)how <= MUSTER_JOB_RELEASE ? actions[how] : "");
-    muster_put_string(settlement, "token", token);
+    muster_put_string(settlement, "token", muster_string_at(job->message, "token"));
     if (how == MUSTER_JOB_DONE) {
-        muster_put(settlement, "result", muster_copy(value));
+        muster_put(settlement, "result", muster_borrow(value));
     } else if (how != MUSTER_JOB_RELEASE && cJSON_IsString(value)) {
         muster_put(settlement, "error", muster_readable(value->valuestring, ERROR_BYTES));
     }
-    cJSON *request = new_request("settle", job->holder->queue);
-    muster_put(request, "settle", muster_array_of(settlement));
-    muster_error *error;
-    cJSON *reply = ask(job->holder->client, request, (muster_retry){0}, &error);
-    const cJSON *refusal =
-        cJSON_GetObjectItemCaseSensitive(cJSON_GetObjectItem(reply, "refused"), token);
-    /* "settled" means that an attempt whose reply was lost took effect. */
-    if (refusal &&
-        !cJSON_IsTrue(cJSON_GetObjectItem(cJSON_GetObjectItem(refusal, "details"), "settled"))) {
-        error = muster_error_from(refusal);
-    }
-    cJSON_Delete(reply);
-    free_job(job, error != NULL);
-    return error;
+    pthread_mutex_lock(&client->mutex);
+    /* Threads that began with consumers of their own move to the same one. */
+    const consumer *shared = next ? busy_consumer(client, holder->queue) : NULL;
+    turn mine = {.settlement = settlement, .wants_job = next && (!shared || shared == holder)};
+    take_turn(holder, &mine);
+    pthread_mutex_unlock(&client->mutex);
+    cJSON_Delete(settlement);
+    if (next) *next = mine.wants_job ? job_of(&mine) : take_shared(client, holder->queue, NULL);
+    free_job(job, mine.error != NULL);
+    return mine.error;
+}
+
+muster_error *muster_settle(muster_job *job, muster_settlement how, const cJSON *value) {
+    return settle(job, how, value, NULL);
+}
+
+muster_error *muster_settle_and_take(muster_job **job, muster_settlement how, const cJSON *value) {
+    muster_job *finished = job ? *job : NULL;
+    if (job) *job = NULL;
+    return settle(finished, how, value, job);
 }
 
 /* After an unknown outcome, failing is safe too: either it or the commit finds the token stale. */
