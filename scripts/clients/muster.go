@@ -25,6 +25,7 @@ import (
 	"regexp"
 	"runtime"
 	"runtime/debug"
+	"sort"
 	"strconv"
 	"strings"
 	"sync"
@@ -89,35 +90,46 @@ func (m *message) failure() error {
 
 func decode(data []byte) (message, error) {
 	m := message{raw: data}
-	err := json.Unmarshal(data, &m)
+	rest, bodies := lift(data, "body", 1)
+	err := json.Unmarshal(rest, &m)
+	bodies.restore(&m.Body)
 	return m, err
 }
 
 // encode returns a line of JSON, or an error if it would not arrive unchanged.
 func encode(fields Fields) ([]byte, error) {
-	var line bytes.Buffer
-	encoder := json.NewEncoder(&line)
-	encoder.SetEscapeHTML(false)
-	if err := encoder.Encode(fields); err != nil {
+	data, err := marshal(fields)
+	if err != nil {
 		return nil, err
 	}
-	if line.Len() > messageBytes {
+	if len(data) >= messageBytes {
 		return nil, &Error{Code: "TOO_LARGE", Started: new(bool),
-			Message: fmt.Sprintf("The message has %d bytes; the limit is %d", line.Len(), messageBytes)}
+			Message: fmt.Sprintf("The message has %d bytes; the limit is %d", len(data)+1, messageBytes)}
 	}
-	if err := checkLoss(fields, line.Bytes()); err != nil {
-		return nil, err
-	}
-	return line.Bytes(), checkJSON(line.Bytes())
+	return append(data, '\n'), checkJSON(data)
 }
 
-// marshal is json.Marshal with the check of checkLoss.
-func marshal(value any) ([]byte, error) {
-	data, err := json.Marshal(value)
-	if err == nil {
-		err = checkLoss(value, data)
+// encodeValue is encode for a part of a message, with a limit of its own.
+func encodeValue(value any, what string, limit int) (json.RawMessage, error) {
+	data, err := marshal(value)
+	if err != nil {
+		return nil, err
 	}
-	return data, err
+	if len(data) > limit {
+		return nil, &Error{Code: "TOO_LARGE",
+			Message: fmt.Sprintf("The %s has %d bytes; the limit is %d", what, len(data), limit)}
+	}
+	return data, checkJSON(data)
+}
+
+// marshal returns compact JSON. With the error of checkLoss, it returns what is left of the value.
+func marshal(value any) ([]byte, error) {
+	var text jsonWriter
+	if err := text.write(value, 0); err != nil {
+		return nil, err
+	}
+	loss := checkLoss(value, text.Bytes())
+	return withoutNeedlessEscapes(text.Bytes()), loss
 }
 
 // warnedResults names what sendableResult has warned about, up to resultWarnings of them.
@@ -132,13 +144,11 @@ const resultWarnings = 1024
 // that JSON would empty or change is not refused, unlike a body: it becomes what JSON keeps of it,
 // with one warning for each what. A result that cannot be encoded is left for encode to refuse.
 func sendableResult(what string, result any) any {
-	var data bytes.Buffer
-	encoder := json.NewEncoder(&data)
-	encoder.SetEscapeHTML(false)
-	if encoder.Encode(result) != nil {
+	data, loss := marshal(result)
+	if data == nil {
 		return result
 	}
-	if loss := checkLoss(result, data.Bytes()); loss != nil {
+	if loss != nil {
 		warnedResults.Lock()
 		defer warnedResults.Unlock()
 		if !warnedResults.names[what] && len(warnedResults.names) < resultWarnings {
@@ -146,7 +156,7 @@ func sendableResult(what string, result any) any {
 			log.Printf("%v in %s. That content is dropped; this is reported once", loss, what)
 		}
 	}
-	return json.RawMessage(data.Bytes())
+	return encoded(data)
 }
 
 var errLoss = errors.New("muster: JSON cannot carry")
@@ -239,7 +249,7 @@ func encodesItself(v reflect.Value) bool {
 		t.Implements(reflect.TypeOf((*encoding.TextMarshaler)(nil)).Elem())
 }
 
-// checkJSON finds what a node would reject or round. data is a valid, compact JSON object.
+// checkJSON finds what a node would reject or round. data is valid, compact JSON.
 func checkJSON(data []byte) error {
 	if !utf8.Valid(data) {
 		return errors.New("muster: raw JSON must be valid UTF-8")
@@ -247,12 +257,7 @@ func checkJSON(data []byte) error {
 	for at, depth := 0, 0; at < len(data); at++ {
 		switch start, char := at, data[at]; {
 		case char == '"':
-			for at++; data[at] != '"'; at++ {
-				if data[at] == '\\' {
-					at++
-				}
-			}
-			if string(data[start:at+2]) == `"__proto__":` {
+			if at = endOfString(data, at); bytes.HasPrefix(data[start:], []byte(`"__proto__":`)) {
 				return errors.New(`muster: the key "__proto__" is not allowed`)
 			}
 		case char == '[' || char == '{':
@@ -262,8 +267,11 @@ func checkJSON(data []byte) error {
 		case char == ']' || char == '}':
 			depth--
 		case char == '-' || '0' <= char && char <= '9':
-			at += bytes.IndexAny(data[at:], ",]}") - 1
-			if err := checkNumber(string(data[start : at+1])); err != nil {
+			hasExponent := false
+			for ; at+1 < len(data) && data[at+1] != ',' && data[at+1] != ']' && data[at+1] != '}'; at++ {
+				hasExponent = hasExponent || data[at+1] > '9'
+			}
+			if err := checkNumber(data[start:at+1], hasExponent); err != nil {
 				return err
 			}
 		}
@@ -272,11 +280,12 @@ func checkJSON(data []byte) error {
 }
 
 // checkNumber rejects an integer whose digits change in a float64, and any number that overflows.
-func checkNumber(number string) error {
-	isInteger := !strings.ContainsAny(number, ".eE")
-	if isInteger && len(number) < 16 {
+func checkNumber(text []byte, hasExponent bool) error {
+	isInteger := !hasExponent && bytes.IndexByte(text, '.') < 0
+	if !hasExponent && (len(text) < 16 || !isInteger && len(text) < 300) {
 		return nil
 	}
+	number := string(text)
 	double, err := strconv.ParseFloat(number, 64)
 	if err != nil || isInteger && strconv.FormatFloat(double, 'f', -1, 64) != number {
 		return fmt.Errorf("muster: %s would arrive as %g: send it as a string", number, double)
@@ -308,6 +317,12 @@ func Code(err error) string { return findError(err).Code }
 func InDoubt(err error) bool {
 	details, _ := findError(err).Details.(map[string]any)
 	return details["outcome"] == "unknown"
+}
+
+// isInvalid reports whether a request had no effect because of what it contains.
+func isInvalid(err error) bool {
+	code := Code(err)
+	return err != nil && !InDoubt(err) && (code == "" || code == "BAD_REQUEST" || code == "TOO_LARGE")
 }
 
 // findError returns the Error in err's chain, or an empty one.
@@ -419,23 +434,10 @@ func (s *streamEnd) finish(err error) {
 	s.changed.Broadcast()
 }
 
-func encodeChunk(chunk any) (json.RawMessage, error) {
-	line, err := encode(Fields{"": chunk})
-	if err != nil {
-		return nil, err
-	}
-	data := line[len(`{"":`) : len(line)-len("}\n")]
-	if len(data) > chunkBytes {
-		return nil, &Error{Code: "TOO_LARGE",
-			Message: fmt.Sprintf("The chunk has %d bytes; the limit is %d", len(data), chunkBytes)}
-	}
-	return data, nil
-}
-
 // Send sends a chunk, and waits while the other end is behind. It returns the stream's error, or
 // io.EOF if the handler has already succeeded.
 func (s *streamEnd) Send(chunk any) error {
-	data, err := encodeChunk(chunk)
+	data, err := encodeValue(chunk, "chunk", chunkBytes)
 	if err != nil {
 		return err
 	}
@@ -755,6 +757,189 @@ func serviceNames(handlers map[string]Handler) []string {
 	return names
 }
 
+// encoding/json validates and copies a raw value at every level that contains it, slowly. These
+// functions write and read what surrounds a body, and pass the body on as it is.
+
+// encoded is JSON that this library has written.
+type encoded []byte
+
+func (e encoded) MarshalJSON() ([]byte, error) { return e, nil }
+
+// A jsonWriter writes what encoding/json would, without escapes for HTML.
+type jsonWriter struct {
+	bytes.Buffer
+	encoder *json.Encoder
+}
+
+func (w *jsonWriter) write(value any, depth int) error {
+	switch value := value.(type) {
+	case encoded:
+		w.Write(value)
+		return nil
+	case Fields:
+		return w.write(map[string]any(value), depth)
+	case map[string]any:
+		if value != nil && depth < messageDepth { // Below that, encoding/json finds a cycle.
+			return w.writeObject(value, depth)
+		}
+	case []any:
+		if value != nil && depth < messageDepth {
+			return w.writeArray(value, depth)
+		}
+	}
+	if w.encoder == nil {
+		w.encoder = json.NewEncoder(&w.Buffer)
+		w.encoder.SetEscapeHTML(false)
+	}
+	if err := w.encoder.Encode(value); err != nil {
+		return err
+	}
+	w.Truncate(w.Len() - len("\n"))
+	return nil
+}
+
+func (w *jsonWriter) writeObject(object map[string]any, depth int) error {
+	names := make([]string, 0, len(object))
+	for name := range object {
+		names = append(names, name)
+	}
+	sort.Strings(names)
+	w.WriteByte('{')
+	for i := range names {
+		if i > 0 {
+			w.WriteByte(',')
+		}
+		_ = w.write(&names[i], depth) // A pointer needs no allocation.
+		w.WriteByte(':')
+		if err := w.write(object[names[i]], depth+1); err != nil {
+			return err
+		}
+	}
+	return w.WriteByte('}')
+}
+
+func (w *jsonWriter) writeArray(items []any, depth int) error {
+	w.WriteByte('[')
+	for i, item := range items {
+		if i > 0 {
+			w.WriteByte(',')
+		}
+		if err := w.write(item, depth+1); err != nil {
+			return err
+		}
+	}
+	return w.WriteByte(']')
+}
+
+// withoutNeedlessEscapes rewrites valid JSON in place with the escapes of JavaScript, in which a node
+// can pass it on without parsing it. Surrogates stay as they are.
+func withoutNeedlessEscapes(data []byte) []byte {
+	if !bytes.Contains(data, []byte(`\u`)) {
+		return data
+	}
+	plain := data[:0]
+	for {
+		at := bytes.IndexByte(data, '\\')
+		if at < 0 {
+			return append(plain, data...)
+		}
+		plain, data = append(plain, data[:at]...), data[at:]
+		if data[1] != 'u' {
+			plain, data = append(plain, data[:2]...), data[2:]
+			continue
+		}
+		switch unit, _ := strconv.ParseUint(string(data[2:6]), 16, 16); {
+		case unit == '\b':
+			plain = append(plain, `\b`...)
+		case unit == '\f':
+			plain = append(plain, `\f`...)
+		case unit < ' ' || unit == '"' || unit == '\\' || !utf8.ValidRune(rune(unit)):
+			plain = append(plain, data[:6]...)
+		default:
+			plain = utf8.AppendRune(plain, rune(unit))
+		}
+		data = data[6:]
+	}
+}
+
+// endOfString returns the position of the quote that closes the one at start, or len(data).
+func endOfString(data []byte, start int) int {
+	for at := start + 1; at < len(data); at++ {
+		if data[at] == '"' {
+			return at
+		} else if data[at] == '\\' {
+			at++
+		}
+	}
+	return len(data)
+}
+
+// endOfValue returns the position of the comma or bracket after the value at start, or len(data).
+func endOfValue(data []byte, start int) int {
+	for at, depth := start, 0; at < len(data); at++ {
+		switch data[at] {
+		case '"':
+			at = endOfString(data, at)
+		case '[', '{':
+			depth++
+		case ']', '}':
+			if depth--; depth < 0 {
+				return at
+			}
+		case ',':
+			if depth == 0 {
+				return at
+			}
+		}
+	}
+	return len(data)
+}
+
+// itemsOf splits an array from a node.
+func itemsOf(array []byte) (items []json.RawMessage) {
+	for start := 1; start < len(array)-1; {
+		end := endOfValue(array, start)
+		items, start = append(items, array[start:end:end]), end+1
+	}
+	return items
+}
+
+// lifted are the values that lift has taken out of some JSON.
+type lifted []json.RawMessage
+
+// lift replaces the value of each field with that name, at that depth, by its index in values. It
+// does not validate them: data comes from a node.
+func lift(data []byte, name string, depth int) (rest []byte, values lifted) {
+	copied := 0
+	for at := 0; at < len(data); at++ {
+		switch data[at] {
+		case '[', '{':
+			depth--
+		case ']', '}':
+			depth++
+		case '"':
+			start := at + 1
+			at = endOfString(data, at)
+			if depth != 0 || string(data[start:at]) != name || !bytes.HasPrefix(data[at:], []byte(`":`)) {
+				continue
+			}
+			start = at + len(`":`)
+			end := endOfValue(data, start)
+			rest = strconv.AppendInt(append(rest, data[copied:start]...), int64(len(values)), 10)
+			values = append(values, bytes.TrimSpace(data[start:end:end]))
+			copied, at = end, end-1
+		}
+	}
+	return append(rest, data[copied:]...), values
+}
+
+// restore puts a value back in the place of its index.
+func (values lifted) restore(field *json.RawMessage) {
+	if index, err := strconv.Atoi(string(*field)); err == nil && uint(index) < uint(len(values)) {
+		*field = values[index]
+	}
+}
+
 const (
 	callTimeout      = 5 * time.Second    // of a call without a deadline
 	maxCallTimeout   = time.Hour          // the longest that the protocol allows
@@ -986,7 +1171,7 @@ func publishFrom(ctx context.Context, request Fields) error {
 }
 
 func publication(topic string, body any, wait bool) Fields {
-	return Fields{"events": []Fields{{"topic": topic, "body": body}}, "wait": wait}
+	return Fields{"events": []any{Fields{"topic": topic, "body": body}}, "wait": wait}
 }
 
 // A Stream is a call in progress. Goroutines may send and receive at once. Close it when done.
@@ -1079,7 +1264,7 @@ func (s *ServerStream) Send(chunk any) error {
 	if s.peer != nil {
 		return s.streamEnd.Send(chunk)
 	}
-	data, err := encodeChunk(chunk)
+	data, err := encodeValue(chunk, "chunk", chunkBytes)
 	if err != nil {
 		return err
 	}

@@ -149,8 +149,9 @@ func (b *addressBook) discover(m message) {
 
 // A Client uses a cluster through one member at a time. Goroutines may share it.
 type Client struct {
-	inbox  atomic.Value // the topic of its notifications
-	worker *peer        // nil unless it belongs to a Worker
+	inbox     atomic.Value // the topic of its notifications
+	worker    *peer        // nil unless it belongs to a Worker
+	publisher publisher
 
 	mutex   sync.Mutex // guards the fields below
 	config  Config
@@ -187,8 +188,11 @@ func (c *Client) Secure(token string, authority []byte) error {
 	return nil
 }
 
-// Close ends operations in flight, releases locks and leases, and disconnects. Later use reconnects.
-func (c *Client) Close() {
+// Close sends the events of PublishAsync, for up to 10 s. Then it ends operations in flight, releases
+// locks and leases, and disconnects. Later use reconnects.
+func (c *Client) Close() { c.publisher.closeWith(c.disconnect) }
+
+func (c *Client) disconnect() {
 	c.mutex.Lock()
 	closing := c.current
 	c.current = nil
@@ -401,6 +405,9 @@ const (
 	patience     = 10 * time.Second // for a node that has accepted the connection, or is still joining a cluster
 	writeTimeout = 30 * time.Second
 
+	frameMessages = 32     // the most in a batch
+	frameBytes    = 65_536 // a larger message gains nothing from sharing a frame
+
 	pingInterval       = 2 * time.Second        // of silence, before each ping
 	pausedAfter        = 500 * time.Millisecond // a ping is this late only if the process was paused
 	unansweredPings    = 2                      // end a connection, so that work goes on elsewhere within 10 s
@@ -412,14 +419,16 @@ const (
 type connection struct {
 	unansweredBytes int64 // sent since the last read; atomic, and first for its alignment
 	lateAt          int64 // for the reader to wake up, as time since openedAt, or 0; atomic
+	hasBatches      int32 // 1 once the node has agreed to them; atomic
 	*peer
 	openedAt time.Time
 	socket   net.Conn // nil for the pipes of a worker
 	reader   *bufio.Reader
-	frames   chan outgoingFrame
+	unread   []json.RawMessage // the rest of a batch
+	outgoing chan outgoingMessage
 }
 
-type outgoingFrame struct {
+type outgoingMessage struct {
 	data    []byte
 	written chan error
 }
@@ -427,8 +436,8 @@ type outgoingFrame struct {
 func (from *connector) open(
 	ctx context.Context, address string, handlers map[string]Handler, options []ServeOption,
 ) (*connection, error) {
-	c := &connection{frames: make(chan outgoingFrame), openedAt: time.Now()}
-	hello := Fields{"type": "hello", "protocol": 1, "role": "client", "version": clusterVersion,
+	c := &connection{outgoing: make(chan outgoingMessage), openedAt: time.Now()}
+	hello := Fields{"type": "hello", "protocol": 1, "role": "client", "version": clusterVersion, "batch": true,
 		"capabilities": withMeta(transactionalCapabilities, options)}
 	if cluster := from.book.pinned(); cluster != "" {
 		hello["cluster"] = cluster
@@ -443,7 +452,7 @@ func (from *connector) open(
 	if err != nil {
 		return nil, err
 	}
-	c.peer, c.reader = newPeer(handlers, c.writeFrame), bufio.NewReader(pingingReader{c})
+	c.peer, c.reader = newPeer(handlers, c.writeMessage), bufio.NewReaderSize(pingingReader{c}, frameBytes)
 	go c.writeLoop()
 	greeted := make(chan error, 1)
 	go func() { greeted <- c.greet(hello, &from.book) }()
@@ -468,10 +477,16 @@ func (c *connection) greet(hello Fields, book *addressBook) error {
 	if err := welcome.failure(); err != nil {
 		return err
 	}
-	var node greeting
+	var node struct {
+		greeting
+		Batch bool
+	}
 	_ = json.Unmarshal(welcome.raw, &node)
 	if err := node.checkVersion(); err != nil {
 		return err
+	}
+	if node.Batch {
+		atomic.StoreInt32(&c.hasBatches, 1)
 	}
 	return book.pin(welcome.Cluster)
 }
@@ -501,20 +516,18 @@ func (c *connection) close() {
 	c.socket.Close()
 }
 
-// writeFrame hands the frame to writeLoop, so that a caller can give up without cutting it short.
-func (c *connection) writeFrame(ctx context.Context, payload []byte) error {
-	header := make([]byte, 4, 4+len(payload))
-	binary.BigEndian.PutUint32(header, uint32(len(payload)))
-	frame := outgoingFrame{append(header, payload...), make(chan error, 1)}
+// writeMessage hands a message to writeLoop, so that a caller can give up without cutting it short.
+func (c *connection) writeMessage(ctx context.Context, data []byte) error {
+	m := outgoingMessage{data, make(chan error, 1)}
 	select {
-	case c.frames <- frame:
+	case c.outgoing <- m:
 	case <-c.closed:
 		return connectionLost(errNotSent)
 	case <-ctx.Done():
 		return contextError(ctx)
 	}
 	select {
-	case err := <-frame.written:
+	case err := <-m.written:
 		return err
 	case <-ctx.Done():
 		return nil // It may still arrive.
@@ -523,21 +536,80 @@ func (c *connection) writeFrame(ctx context.Context, payload []byte) error {
 
 func (c *connection) writeLoop() {
 	defer c.close()
+	var next []outgoingMessage
 	for {
-		select {
-		case <-c.drained:
-			return
-		case frame := <-c.frames:
-			atomic.AddInt64(&c.unansweredBytes, int64(len(frame.data)))
-			_ = c.socket.SetWriteDeadline(time.Now().Add(writeTimeout))
-			if _, err := c.socket.Write(frame.data); err != nil {
-				c.retire()
-				frame.written <- connectionLost(errNotSent) // A node ignores half a frame.
+		if len(next) == 0 {
+			select {
+			case <-c.drained:
 				return
+			case m := <-c.outgoing:
+				next = append(next, m)
 			}
-			frame.written <- nil
+		}
+		var batch []outgoingMessage
+		batch, next = c.gather(next)
+		err := c.writeFrame(batch)
+		if err != nil {
+			c.retire()
+			batch = append(batch, next...)
+		}
+		for _, m := range batch {
+			m.written <- err
+		}
+		if err != nil {
+			return
 		}
 	}
+}
+
+// gather adds the messages that wait to a first one. next is one that has not fitted.
+func (c *connection) gather(first []outgoingMessage) (batch, next []outgoingMessage) {
+	if atomic.LoadInt32(&c.hasBatches) == 0 {
+		return first, nil
+	}
+	if c.isShared() {
+		runtime.Gosched() // Goroutines that the same frame has woken may join.
+	}
+	batch = first
+	for size := len(first[0].data); len(batch) < frameMessages && size < frameBytes; {
+		select {
+		case m := <-c.outgoing:
+			if size += len(m.data); size > frameBytes {
+				return batch, []outgoingMessage{m}
+			}
+			batch = append(batch, m)
+		default:
+			return batch, nil
+		}
+	}
+	return batch, nil
+}
+
+func (c *connection) isShared() bool {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	return len(c.pending)+len(c.serving) > 1
+}
+
+func (c *connection) writeFrame(batch []outgoingMessage) error {
+	frame := make([]byte, 4, 4+len(batch)*len(batch[0].data)+1)
+	if len(batch) > 1 {
+		frame = append(frame, '[')
+		for _, m := range batch {
+			frame = append(frame, m.data...)
+			frame[len(frame)-1] = ',' // in place of the newline
+		}
+		frame[len(frame)-1] = ']'
+	} else if frame = append(frame, batch[0].data...); atomic.LoadInt32(&c.hasBatches) == 1 {
+		frame = frame[:len(frame)-1] // Only a hello needs its newline, for a server of another protocol.
+	}
+	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
+	atomic.AddInt64(&c.unansweredBytes, int64(len(frame)))
+	_ = c.socket.SetWriteDeadline(time.Now().Add(writeTimeout))
+	if _, err := c.socket.Write(frame); err != nil {
+		return connectionLost(errNotSent) // A node ignores half a frame.
+	}
+	return nil
 }
 
 // A pingingReader pings a silent member, and fails if it stays silent.
@@ -570,18 +642,32 @@ func (r pingingReader) Read(buffer []byte) (int, error) {
 }
 
 func (c *connection) read() (message, error) {
+	for len(c.unread) == 0 {
+		payload, err := c.readFrame()
+		if err != nil {
+			return message{}, err
+		}
+		if !bytes.HasPrefix(payload, []byte("[")) {
+			return decode(payload)
+		}
+		c.unread = itemsOf(payload)
+	}
+	item := c.unread[0]
+	c.unread = c.unread[1:]
+	return decode(item)
+}
+
+func (c *connection) readFrame() ([]byte, error) {
 	var length uint32
 	if err := binary.Read(c.reader, binary.BigEndian, &length); err != nil {
-		return message{}, err
+		return nil, err
 	}
 	if length > messageBytes {
-		return message{}, errors.New("the answer is not a Muster message")
+		return nil, errors.New("the answer is not a Muster message")
 	}
 	payload := make([]byte, length)
-	if _, err := io.ReadFull(c.reader, payload); err != nil {
-		return message{}, err
-	}
-	return decode(payload)
+	_, err := io.ReadFull(c.reader, payload)
+	return payload, err
 }
 
 // start begins reading, and asks for the other members.
@@ -803,8 +889,9 @@ func (c *connector) stop() {
 }
 
 const (
-	heartbeatInterval = time.Second     // also the time until a running job hears of its cancellation
-	takeWait          = 5 * time.Second // also how long a lost reply can go unnoticed
+	heartbeatInterval = time.Second      // also the time until a running job hears of its cancellation
+	takeWait          = 5 * time.Second  // also how long a lost reply can go unnoticed
+	gatherTime        = time.Millisecond // for jobs that started together to finish, and share the next take
 	defaultDrain      = 10 * time.Second
 	abortGrace        = time.Second // for aborted handlers at shutdown; then their jobs are released
 )
@@ -831,13 +918,14 @@ type jobWorker struct {
 // A consumer is one lease.
 type consumer struct {
 	*jobWorker
-	id         string
-	lease      time.Duration
-	held, open context.Context // end when its handlers must stop, and when it has closed
-	drop, end  context.CancelFunc
-	handlers   sync.WaitGroup
-	cancels    sync.Map // the context.CancelFunc of each running job, by token
-	closing    sync.Once
+	id          string
+	lease       time.Duration
+	held, open  context.Context // end when its handlers must stop, and when it has closed
+	drop, end   context.CancelFunc
+	handlers    sync.WaitGroup
+	cancels     sync.Map // the context.CancelFunc of each running job, by token
+	closing     sync.Once
+	settlements settlements
 
 	mutex     sync.Mutex // guards the fields below
 	heldUntil time.Time
@@ -977,7 +1065,7 @@ func callBack(name string, callback func()) {
 // send retries a request until ctx ends, and reports an outage now and then.
 func (w *jobWorker) send(ctx context.Context, body Fields) (json.RawMessage, error) {
 	r := stateRequest{service: queueService, body: body.with(Fields{"queue": w.queue}), traceparent: jobTrace(ctx)}
-	if body["op"] == "take" {
+	if body["op"] == "take" && body["settle"] == nil {
 		r.wait, r.body["waitMs"] = takeWait, takeWait.Milliseconds()
 	}
 	for {
@@ -1003,6 +1091,7 @@ func (w *jobWorker) openConsumer(ctx context.Context) (*consumer, error) {
 	}
 	lease := time.Duration(reply.LeaseMs)*time.Millisecond - leaseMargin
 	c := &consumer{jobWorker: w, id: reply.Consumer, lease: lease, heldUntil: sentAt.Add(lease)}
+	c.settlements.unanswered = map[*settlement]bool{}
 	c.open, c.end = context.WithCancel(context.Background())
 	c.held, c.drop = context.WithCancel(valuesOnly{context.Background(), ctx})
 	w.session.consumers.Store(c, nil)
@@ -1016,31 +1105,28 @@ func (w *jobWorker) openConsumer(ctx context.Context) (*consumer, error) {
 
 // takeJobs starts jobs until ctx ends, or it returns why the lease is lost.
 func (c *consumer) takeJobs(ctx context.Context) error {
-	type taken struct {
-		Jobs                 []delivery
-		Cursor, RunTimeoutMs int64
-	}
 	// Without ctx's deadline: the master does not let a take wait when that is near.
 	taking, cancel := until(c.held, ctx.Done())
 	defer cancel()
-	for cursor := int64(0); taking.Err() == nil && c.slots.enter(taking) == nil; {
-		reserved := 1
-		for ; len(c.slots) < cap(c.slots); reserved++ {
-			c.slots <- struct{}{}
+	defer c.setTakeDue(false)
+	for cursor, reserved := int64(0), 0; taking.Err() == nil; {
+		if reserved = c.reserveSlots(taking, reserved); reserved == 0 {
+			break
 		}
-		take := Fields{"op": "take", "consumer": c.id, "cursor": cursor, "max": reserved, "workflows": true}
-		reply, err := As[taken](c.send(taking, take))
+		reply, err := c.take(taking, cursor, reserved)
 		if err != nil && taking.Err() == nil {
 			c.abort(err)
 		}
+		c.setTakeDue(true)
+		unused := reserved
 		// After a pause, these jobs may belong to another consumer.
 		if c.checkLease(); taking.Err() == nil {
-			cursor, reserved = reply.Cursor, reserved-len(reply.Jobs)
+			cursor, unused = reply.Cursor, reserved-len(reply.Jobs)
 			for _, job := range reply.Jobs {
 				c.start(job, time.Duration(reply.RunTimeoutMs)*time.Millisecond)
 			}
 		}
-		for ; reserved > 0; reserved-- {
+		for ; unused > 0; unused-- {
 			c.slots.leave()
 		}
 	}
@@ -1049,14 +1135,63 @@ func (c *consumer) takeJobs(ctx context.Context) error {
 	return c.reason
 }
 
+// reserveSlots waits for a slot, and briefly for as many as are expected. It returns 0 if ctx ends.
+func (c *consumer) reserveSlots(ctx context.Context, expected int) int {
+	gathering, cancel := context.WithTimeout(ctx, gatherTime)
+	defer cancel()
+	if c.slots.enter(ctx) != nil {
+		return 0
+	}
+	reserved := 1
+	for reserved < expected && c.slots.enter(gathering) == nil {
+		reserved++
+	}
+	for ; len(c.slots) < cap(c.slots); reserved++ {
+		c.slots <- struct{}{}
+	}
+	return reserved
+}
+
+type taken struct {
+	Jobs                 []delivery
+	Cursor, RunTimeoutMs int64
+	Refused              map[string]*Error
+}
+
+// take sends the settlements that wait with a request for jobs.
+func (c *consumer) take(ctx context.Context, cursor int64, most int) (taken, error) {
+	request := Fields{"op": "take", "consumer": c.id, "cursor": cursor, "max": most, "workflows": true}
+	batch := c.settlementsForTake()
+	if len(batch) > 0 {
+		request["settle"] = settleField(batch)
+	}
+	data, err := c.send(ctx, request)
+	data, bodies := lift(data, "body", 3)
+	reply, err := As[taken](data, err)
+	if err != nil && len(batch) > 0 { // If they were not the cause, the next take fails too.
+		go c.sendSettlements(batch)
+		return taken{Cursor: cursor}, nil
+	}
+	answerSettlements(batch, reply.Refused, nil)
+	for _, job := range reply.Jobs {
+		bodies.restore(&job.Body)
+	}
+	return reply, err
+}
+
 func (c *consumer) start(job delivery, timeout time.Duration) {
 	running, cancel := context.WithTimeout(WithJobTrace(c.held, job.Traceparent), timeout)
 	job.hold(c, running)
 	c.cancels.Store(job.Token, cancel)
 	c.handlers.Add(1)
+	var leaving sync.Once
+	job.freeSlot = func() (wasHeld bool) {
+		leaving.Do(func() { wasHeld = true; c.slots.leave() })
+		return wasHeld
+	}
 	go func() {
 		defer c.handlers.Done()
-		defer c.slots.leave()
+		defer job.freeSlot()
 		defer c.cancels.Delete(job.Token)
 		defer cancel()
 		if err := job.run(c.handler, job.Workflow); err != nil && c.held.Err() == nil {
@@ -1138,6 +1273,7 @@ func (c *consumer) close(ctx context.Context) {
 		c.drop()
 		ctx, cancel := context.WithTimeout(ctx, heartbeatInterval)
 		defer cancel()
+		c.awaitSettlements(ctx)
 		_, _ = c.send(ctx, Fields{"op": "close", "consumer": c.id})
 		c.end()
 		c.session.consumers.Delete(c)
@@ -1473,6 +1609,7 @@ type Job struct {
 	Checkpoint       json.RawMessage // the last one saved, or nil
 
 	consumer *consumer
+	freeSlot func() bool // lets the worker start another job
 	state    *jobRun
 	steps    *jobSteps
 	mutex    sync.Mutex // orders writes and settlements; guards Checkpoint and the fields below
@@ -1520,9 +1657,13 @@ func (j *Job) Progress(progress any) error {
 // Done finishes the job together with its effects. After an error it is still held.
 func (j *Job) Done(result any, then JobEffects) error {
 	j.state.exitIfEnded()
-	return j.end(true, Fields{"op": "complete", "token": j.Token, "result": j.sendable("job", result), "then": Fields{
+	request := Fields{"op": "complete", "token": j.Token, "result": j.sendable("job", result), "then": Fields{
 		"if": append([]Condition{}, then.If...), "keys": append([]Op{}, then.Keys...),
-		"jobs": jobFields(then.Jobs, Fields{"queue": j.Queue})}})
+		"jobs": jobFields(then.Jobs, Fields{"queue": j.Queue})}}
+	return j.end(true, func() error {
+		_, err := j.consumer.send(j.tracing(), request)
+		return err
+	})
 }
 
 // Fail fails this attempt.
@@ -1581,7 +1722,7 @@ func (j *Job) run(handler JobHandler, workflow *stepPage) error {
 			err = j.steps.saveNotes()
 		}
 		if err == nil {
-			err = j.settle(ending.action, ending.fields)
+			err = j.conclude(ending.action, ending.fields)
 		}
 		if err != nil {
 			if ending := j.steps.endingAfter("waits", err); ending.failure != nil {
@@ -1590,10 +1731,10 @@ func (j *Job) run(handler JobHandler, workflow *stepPage) error {
 		}
 	case err == nil:
 		// Encoding the result runs the program's own methods.
-		err = isolate(func() error { return j.settle("done", Fields{"result": j.sendable("job", result)}) })
+		err = isolate(func() error { return j.conclude("done", Fields{"result": j.sendable("job", result)}) })
 	case Code(err) == "CANCELLED" && j.steps.isCompensating():
 		if err = j.steps.unfinishedCompensation(); err == nil {
-			err = j.settle("done", nil)
+			err = j.conclude("done", nil)
 		}
 	}
 	j.mutex.Lock()
@@ -1612,9 +1753,9 @@ func (j *Job) run(handler JobHandler, workflow *stepPage) error {
 	j.steps.retractFailures(err)
 	// The engine would turn dead into cancelled, which hides that compensation has failed.
 	if isFinal && !j.steps.holds(func() bool { return j.steps.cancelled }) {
-		return j.settle("dead", errorField(err))
+		return j.conclude("dead", errorField(err))
 	}
-	return j.settle("fail", errorField(err))
+	return j.conclude("fail", errorField(err))
 }
 
 // refused notes an error that every attempt would meet: if the handler returns it, the job is dead.
@@ -1644,27 +1785,33 @@ func (j *Job) save(field string, value any) error {
 	if err != nil {
 		return j.refused(field, err)
 	}
-	request := j.nextWrite().with(Fields{"op": "save", field: json.RawMessage(data)})
+	request := j.nextWrite().with(Fields{"op": "save", field: encoded(data)})
 	if _, err = j.consumer.send(j.consumer.open, request); err == nil && field == "checkpoint" {
 		j.Checkpoint = data
 	}
 	return j.refused(field, err)
 }
 
-func (j *Job) settle(action string, fields Fields) error {
-	return j.end(action == "done", Fields{"op": "settle", "settle": []Fields{fields.with(Fields{"token": j.Token, "action": action})}})
+func (j *Job) settle(action string, fields Fields) error { return j.settleWith(action, fields, nil) }
+
+// conclude is settle for a job whose handler has ended, and so needs its slot no longer.
+func (j *Job) conclude(action string, fields Fields) error {
+	return j.settleWith(action, fields, j.freeSlot)
 }
 
-func (j *Job) end(hasResult bool, request Fields) error {
+func (j *Job) settleWith(action string, fields Fields, freeSlot func() bool) error {
+	return j.end(action == "done", func() error {
+		return j.consumer.settle(fields.with(Fields{"token": j.Token, "action": action}), freeSlot)
+	})
+}
+
+func (j *Job) end(hasResult bool, send func() error) error {
 	j.mutex.Lock()
 	defer j.mutex.Unlock()
 	if j.settled {
 		return &Error{Code: "NOT_HELD", Message: "Job " + j.ID + " was already settled"}
 	}
-	reply, err := As[struct{ Refused map[string]*Error }](j.consumer.send(j.tracing(), request))
-	if refusal := reply.Refused[j.Token]; refusal != nil {
-		err = refusal
-	}
+	err := send()
 	// "settled" means that an attempt whose reply was lost took effect.
 	if details, _ := findError(err).Details.(map[string]any); details["settled"] == true {
 		err = nil
@@ -2507,7 +2654,7 @@ func (s *jobSteps) append(records ...Fields) error {
 			break
 		}
 		delete(rest, stepsMark)
-		checkpoint, err := json.Marshal(rest)
+		checkpoint, err := marshal(rest)
 		if err == nil {
 			err = s.write(Fields{"steps": moved, "checkpoint": json.RawMessage(checkpoint)})
 		}
@@ -2732,7 +2879,12 @@ func withOptions[Option ~func(Fields)](fields Fields, options []Option) Fields {
 // Get returns the entry of a key, or nil if there is none.
 func (c *Client) Get(ctx context.Context, key string, options ...ReadOption) (*Entry, error) {
 	query := withOptions(Fields{"op": "get", "key": key}, options)
-	answer, err := As[outcome[OpResult]](c.session().query(ctx, query))
+	reply, err := c.session().query(ctx, query)
+	reply, values := lift(reply, "value", 3)
+	answer, err := As[outcome[OpResult]](reply, err)
+	if answer.Result.Entry != nil {
+		values.restore(&answer.Result.Entry.Value)
+	}
 	return answer.Result.Entry, err
 }
 
@@ -2745,9 +2897,14 @@ func (c *Client) List(ctx context.Context, prefix string, options ...ReadOption)
 	var entries []Entry
 	s, query := c.session(), withOptions(Fields{"op": "list", "prefix": prefix}, options)
 	for {
-		answer, err := As[outcome[page]](s.query(ctx, query))
+		reply, err := s.query(ctx, query)
+		reply, values := lift(reply, "value", 4)
+		answer, err := As[outcome[page]](reply, err)
 		if err != nil {
 			return nil, err
+		}
+		for at := range answer.Result.Entries {
+			values.restore(&answer.Result.Entries[at].Value)
 		}
 		if entries = append(entries, answer.Result.Entries...); !answer.Result.More {
 			return entries, nil
@@ -3163,6 +3320,199 @@ func (c *Client) offer(
 }
 
 const (
+	eventBytes      = 61_440     // of a body, as the protocol has it
+	requestEvents   = 1000       // the most in one request
+	eventBatchBytes = 60_000     // of a request with several events: what a member passes on in one piece
+	backlogBytes    = 16_777_216 // of unanswered events: a burst of 100,000 small ones fits
+)
+
+// A publisher sends the events of PublishAsync. One request is in flight at a time, so that a change
+// of member cannot reorder them, and what is published meanwhile shares the next.
+type publisher struct {
+	mutex   sync.Mutex    // guards the fields below
+	batches []*eventBatch // unanswered, in order
+	bytes   int
+	failure *Error // the first since the last flush
+	lost    int
+}
+
+type eventBatch struct {
+	session  *session
+	events   []queuedEvent
+	bytes    int
+	isSent   bool
+	answered chan struct{}
+}
+
+type queuedEvent struct {
+	topic string
+	body  encoded
+}
+
+// PublishAsync queues an event and returns, so that a loop of events shares requests. Only Flush tells
+// whether a member has it: call that, or Close, before the program ends. With 16 MiB queued, it waits
+// for room until ctx ends.
+func (c *Client) PublishAsync(ctx context.Context, topic string, body any) error {
+	data, err := encodeValue(body, "event", eventBytes)
+	if err != nil {
+		return err
+	}
+	for ctx.Err() == nil {
+		oldest := c.publisher.add(c.session(), queuedEvent{topic, encoded(data)})
+		if oldest == nil {
+			return nil
+		}
+		_ = oldest.wait(ctx)
+	}
+	return contextError(ctx)
+}
+
+// Flush returns once a member has the earlier events of PublishAsync, and bound queues have stored
+// them. Otherwise it returns the first error since the last Flush, whose detail "lost" counts the
+// events that have failed.
+func (c *Client) Flush(ctx context.Context) error {
+	p := &c.publisher
+	if err := p.wait(ctx); err != nil {
+		return findError(err).withDoubt()
+	}
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	if p.failure == nil {
+		return nil
+	}
+	failure := *p.failure
+	details, _ := failure.Details.(map[string]any)
+	failure.Details = map[string]any(Fields(details).with(Fields{"lost": float64(p.lost)}))
+	p.failure, p.lost = nil, 0
+	return &failure
+}
+
+// add queues an event, or returns the batch whose answer will make room.
+func (p *publisher) add(s *session, event queuedEvent) *eventBatch {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	if p.bytes >= backlogBytes {
+		return p.batches[0]
+	}
+	bytes := len(`{"topic":"","bodies":[]},`) + len(event.topic) + len(event.body)
+	last := p.last()
+	if last == nil {
+		go p.sendAll()
+	}
+	if last == nil || last.isSent || last.session != s || len(last.events) == requestEvents ||
+		last.bytes+bytes > eventBatchBytes {
+		last = &eventBatch{session: s, answered: make(chan struct{})}
+		p.batches = append(p.batches, last)
+	}
+	last.events = append(last.events, event)
+	last.bytes += bytes
+	p.bytes += bytes
+	return nil
+}
+
+func (p *publisher) last() *eventBatch {
+	if len(p.batches) == 0 {
+		return nil
+	}
+	return p.batches[len(p.batches)-1]
+}
+
+// wait waits for the answers to the events that are queued now.
+func (p *publisher) wait(ctx context.Context) error {
+	p.mutex.Lock()
+	last := p.last()
+	p.mutex.Unlock()
+	if last == nil {
+		return nil
+	}
+	return last.wait(ctx)
+}
+
+func (b *eventBatch) wait(ctx context.Context) error {
+	select {
+	case <-b.answered:
+		return nil
+	case <-ctx.Done():
+		return contextError(ctx)
+	}
+}
+
+func (p *publisher) sendAll() {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	for len(p.batches) > 0 {
+		batch := p.batches[0]
+		batch.isSent = true
+		p.mutex.Unlock()
+		p.send(batch.session, batch.events)
+		p.mutex.Lock()
+		p.batches[0], p.batches = nil, p.batches[1:]
+		p.bytes -= batch.bytes
+		close(batch.answered)
+	}
+}
+
+func (p *publisher) send(s *session, events []queuedEvent) {
+	var runs, bodies []any
+	for at, event := range events {
+		if bodies = append(bodies, event.body); at+1 == len(events) || events[at+1].topic != event.topic {
+			runs, bodies = append(runs, Fields{"topic": event.topic, "bodies": bodies}), nil
+		}
+	}
+	ctx, cancel := s.orDefault(context.Background(), callTimeout)
+	defer cancel()
+	_, err := s.ask(ctx, Fields{"type": "call", "service": publishService, "body": Fields{"events": runs}}, nil)
+	if err == nil {
+		return
+	}
+	failure := &Error{Code: "BAD_REQUEST", Message: err.Error(), cause: err}
+	if Code(err) != "" {
+		failure = findError(err)
+	}
+	details, _ := failure.Details.(map[string]any)
+	// The member has published none of them, because of one.
+	if len(events) > 1 && details["deliveries"] == nil && (isInvalid(err) || failure.Code == "FORBIDDEN") {
+		for at := range events {
+			p.send(s, events[at:at+1])
+		}
+	} else if unstored, ok := details["unstored"].([]any); ok {
+		if doubtful, _ := details["doubtful"].([]any); len(doubtful) == 0 {
+			delete(details, "outcome") // It is about the request, whose other events are stored.
+		}
+		delete(details, "unstored")
+		delete(details, "doubtful")
+		p.fail(failure, len(unstored))
+	} else {
+		p.fail(failure, len(events))
+	}
+}
+
+func (p *publisher) fail(failure *Error, count int) {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	// The one error of a flush must not call a repeat safe unless it is for every event.
+	if p.failure == nil || InDoubt(failure) && !InDoubt(p.failure) {
+		p.failure = failure
+	}
+	p.lost += count
+}
+
+// closeWith calls disconnect once the queued events are answered, or have had their time, and logs a
+// failure that no Flush has returned.
+func (p *publisher) closeWith(disconnect func()) {
+	patient, cancel := context.WithTimeout(context.Background(), stateTimeout)
+	defer cancel()
+	_ = p.wait(patient)
+	disconnect()
+	_ = p.wait(context.Background()) // The rest fails at once.
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	if p.failure != nil {
+		log.Printf("muster: %d events of PublishAsync have failed: %v", p.lost, p.failure)
+	}
+}
+
+const (
 	queueService = "muster.queue"
 	batchJobs    = 1000             // the most in one request, and that one consumer holds
 	maxRetry     = 30 * time.Second // half of the time for which the cluster remembers a request id
@@ -3245,11 +3595,20 @@ func (q Queue) Delete(ctx context.Context, force bool) (int, error) {
 
 // Put enqueues a job. With a handler's context, the job continues its trace.
 func (q Queue) Put(ctx context.Context, job NewJob) (EnqueuedJob, error) {
-	jobs, err := q.PutMany(ctx, []NewJob{job})
+	fields := jobFields([]NewJob{job}, nil)[0]
+	if job.ID != "" { // In PostgreSQL it may wait for a transaction, and would hold up the others.
+		return q.putOne(ctx, fields)
+	}
+	data, err := marshal(fields)
 	if err != nil {
 		return EnqueuedJob{}, err
 	}
-	return jobs[0], nil
+	return q.client.session().puts.put(ctx, q, data)
+}
+
+func (q Queue) putOne(ctx context.Context, job any) (EnqueuedJob, error) {
+	reply, err := As[struct{ Jobs [1]EnqueuedJob }](q.ask(ctx, "put", Fields{"jobs": []any{job}}))
+	return reply.Jobs[0], err
 }
 
 // PutMany enqueues up to 1,000 jobs: all of them or none.
@@ -3725,6 +4084,7 @@ type session struct {
 	sequences         *sequences
 	stall             stallMeter
 	routes            routes
+	puts              sharedPuts
 }
 
 // A stateRequest is safe to repeat.
@@ -3740,6 +4100,9 @@ type outcome[Result any] struct {
 	Revision int64
 	Result   Result
 }
+
+// doubtKey is the context key of a *bool, which request sets if an attempt goes unanswered.
+type doubtKey struct{}
 
 // request sends r until a member answers it or ctx ends.
 func (s *session) request(ctx context.Context, r stateRequest) (json.RawMessage, error) {
@@ -3759,6 +4122,9 @@ func (s *session) request(ctx context.Context, r stateRequest) (json.RawMessage,
 			return nil, err // The request could not be encoded.
 		}
 		inDoubt = inDoubt || InDoubt(err)
+		if wasInDoubt, ok := ctx.Value(doubtKey{}).(*bool); ok {
+			*wasInDoubt = inDoubt
+		}
 		failure := findError(err)
 		if failure.Retryable {
 			if sleep(ctx, backoff) {
@@ -3886,6 +4252,9 @@ func (s *session) close() {
 
 // refusalIn returns the error of a reply with "ok": false.
 func refusalIn(reply json.RawMessage) error {
+	if bytes.HasPrefix(reply, []byte(`{"ok":true`)) {
+		return nil
+	}
 	answer, err := As[struct{ Error *Error }](reply, nil)
 	if answer.Error != nil {
 		return answer.Error
@@ -3897,6 +4266,230 @@ func refusalIn(reply json.RawMessage) error {
 func isForgotten(err error) bool {
 	code := Code(err)
 	return (code == "SESSION_EXPIRED" || code == "STALE_SEQUENCE") && !InDoubt(err)
+}
+
+const (
+	batchBytes  = 524_288 // of the settlements in one request, unless the first alone is larger
+	resultBytes = 65_536  // a larger result is refused, and with it the whole request
+)
+
+// A settlement waits for the cluster's answer.
+type settlement struct {
+	token string
+	data  encoded
+	err   error
+	done  chan struct{} // closed once err is set
+}
+
+// settlements are those of one consumer. They travel with its next take if that is about to be sent,
+// and otherwise share a request of their own.
+type settlements struct {
+	mutex      sync.Mutex // guards the fields below
+	waiting    []*settlement
+	unanswered map[*settlement]bool
+	isTakeDue  bool // takeJobs is not waiting for jobs, so it takes as soon as a slot is free
+	isSending  bool
+}
+
+// settle waits for the answer. If it travels with a take, it calls freeSlot, so that the same request
+// fetches the job's successor. freeSlot may be nil, and reports whether the job still had its slot.
+func (c *consumer) settle(fields Fields, freeSlot func() bool) error {
+	data, err := marshal(fields)
+	if err != nil {
+		return err
+	}
+	s := &settlement{token: fields["token"].(string), data: data, done: make(chan struct{})}
+	c.updateSettlements(func(all *settlements) (mustSend bool) {
+		all.waiting, all.unanswered[s] = append(all.waiting, s), true
+		return !all.isTakeDue || freeSlot == nil || len(data) > resultBytes || !freeSlot()
+	})
+	<-s.done
+	c.updateSettlements(func(all *settlements) bool { delete(all.unanswered, s); return false })
+	return s.err
+}
+
+// updateSettlements makes a change, which says whether those that wait must go without a take.
+func (c *consumer) updateSettlements(change func(*settlements) (mustSend bool)) {
+	all := &c.settlements
+	all.mutex.Lock()
+	defer all.mutex.Unlock()
+	if change(all) && len(all.waiting) > 0 && !all.isSending {
+		all.isSending = true
+		go func(batch []*settlement) {
+			c.sendSettlements(batch)
+			c.updateSettlements(func(all *settlements) bool { all.isSending = false; return true })
+		}(all.nextBatch())
+	}
+}
+
+func (all *settlements) nextBatch() (batch []*settlement) {
+	count := 0
+	for bytes := 0; count < len(all.waiting) && count < batchJobs && bytes < batchBytes; count++ {
+		bytes += len(all.waiting[count].data)
+	}
+	batch, all.waiting = all.waiting[:count:count], append([]*settlement(nil), all.waiting[count:]...)
+	return batch
+}
+
+// settlementsForTake returns those that the next take carries. Without any, it waits for jobs.
+func (c *consumer) settlementsForTake() (batch []*settlement) {
+	c.updateSettlements(func(all *settlements) bool {
+		batch = all.nextBatch()
+		all.isTakeDue = len(batch) > 0
+		return true
+	})
+	return batch
+}
+
+func (c *consumer) setTakeDue(isDue bool) {
+	c.updateSettlements(func(all *settlements) bool { all.isTakeDue = isDue; return !isDue })
+}
+
+func (c *consumer) sendSettlements(batch []*settlement) {
+	request := Fields{"op": "settle", "settle": settleField(batch)}
+	reply, err := As[struct{ Refused map[string]*Error }](c.send(c.open, request))
+	if err == nil || len(batch) == 1 {
+		answerSettlements(batch, reply.Refused, err)
+		return
+	}
+	for at := range batch { // One that is invalid must not fail the others.
+		c.sendSettlements(batch[at : at+1])
+	}
+}
+
+// awaitSettlements waits for those that have been made so far.
+func (c *consumer) awaitSettlements(ctx context.Context) {
+	var earlier []*settlement
+	c.updateSettlements(func(all *settlements) bool {
+		for s := range all.unanswered {
+			earlier = append(earlier, s)
+		}
+		return true
+	})
+	for _, s := range earlier {
+		select {
+		case <-s.done:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func settleField(batch []*settlement) []any {
+	items := make([]any, len(batch))
+	for at, s := range batch {
+		items[at] = s.data
+	}
+	return items
+}
+
+func answerSettlements(batch []*settlement, refused map[string]*Error, err error) {
+	for _, s := range batch {
+		if s.err = err; refused[s.token] != nil {
+			s.err = refused[s.token]
+		}
+		close(s.done)
+	}
+}
+
+const (
+	sharedJobs  = 32     // in one request: enough to share its cost, and few enough to overlap with the next
+	sharedBytes = 65_536 // of those jobs, unless the first alone is larger
+)
+
+// sharedPuts lets the puts that goroutines make at the same moment share a request, in which the
+// engine enqueues or refuses each on its own. None waits for the answer to another request.
+type sharedPuts struct {
+	mutex  sync.Mutex // guards the fields below, and the jobs of an open batch
+	open   map[putKey]*putBatch
+	active int // calls of put
+}
+
+// A putKey is what the puts of one request have in common.
+type putKey struct {
+	queue, traceparent string
+	done               <-chan struct{} // of their contexts, so that they also give up together
+}
+
+type putBatch struct {
+	jobs     []any
+	bytes    int
+	answered chan struct{} // closed once the fields below are set
+	enqueued []EnqueuedJob
+	errors   []error
+}
+
+func (p *sharedPuts) put(ctx context.Context, q Queue, job encoded) (EnqueuedJob, error) {
+	key := putKey{q.Name, jobTrace(ctx), ctx.Done()}
+	batch, index, hasCompany := p.join(key, job)
+	if index == 0 {
+		if hasCompany {
+			runtime.Gosched() // Goroutines that the same answer has woken may join.
+		}
+		p.locked(func() {
+			if p.open[key] == batch {
+				delete(p.open, key)
+			}
+		})
+		batch.send(ctx, q)
+	}
+	<-batch.answered
+	defer p.locked(func() { p.active-- })
+	if batch.enqueued == nil {
+		return q.putOne(ctx, job)
+	}
+	return batch.enqueued[index], batch.errors[index]
+}
+
+func (p *sharedPuts) locked(change func()) {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	change()
+}
+
+func (p *sharedPuts) join(key putKey, job encoded) (batch *putBatch, index int, hasCompany bool) {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	if p.open == nil {
+		p.open = map[putKey]*putBatch{}
+	}
+	batch = p.open[key]
+	if batch == nil || len(batch.jobs) == sharedJobs || batch.bytes+len(job) > sharedBytes {
+		batch = &putBatch{answered: make(chan struct{})}
+		p.open[key] = batch
+	}
+	batch.jobs, batch.bytes = append(batch.jobs, job), batch.bytes+len(job)
+	p.active++
+	return batch, len(batch.jobs) - 1, p.active > 1
+}
+
+// send leaves enqueued nil if each job must go alone: there is only one, or one may be invalid.
+func (b *putBatch) send(ctx context.Context, q Queue) {
+	defer close(b.answered)
+	if len(b.jobs) == 1 {
+		return
+	}
+	var wasInDoubt bool
+	reply, err := As[struct {
+		Jobs    []EnqueuedJob
+		Refused map[int]*Error
+	}](q.ask(context.WithValue(ctx, doubtKey{}, &wasInDoubt), "put", Fields{"jobs": b.jobs, "each": true}))
+	if isInvalid(err) {
+		return
+	}
+	b.enqueued, b.errors = make([]EnqueuedJob, len(b.jobs)), make([]error, len(b.jobs))
+	for at := range b.jobs {
+		switch refusal := reply.Refused[at]; {
+		case err != nil:
+			failure := *findError(err) // Each caller may change its own copy.
+			b.errors[at] = &failure
+		case refusal != nil && wasInDoubt: // The unanswered attempt may yet store it.
+			b.errors[at] = refusal.withDoubt()
+		case refusal != nil:
+			b.errors[at] = refusal
+		default:
+			b.enqueued[at], reply.Jobs = reply.Jobs[0], reply.Jobs[1:]
+		}
+	}
 }
 
 // wholeAttempt is the part of an attempt's timeout that counts as all of it.
@@ -4821,13 +5414,21 @@ type Subscription struct {
 // Publish returns once a member has the event, and bound queues have stored it. A subscriber that
 // is too far behind loses it.
 func (c *Client) Publish(ctx context.Context, topic string, body any) error {
-	_, err := c.Call(ctx, publishService, publication(topic, body, false))
-	return err
+	return c.publish(ctx, publication(topic, body, false))
 }
 
 // PublishAndWait also waits until subscribers have room.
 func (c *Client) PublishAndWait(ctx context.Context, topic string, body any) error {
-	_, err := c.Call(ctx, publishService, publication(topic, body, true))
+	return c.publish(ctx, publication(topic, body, true))
+}
+
+func (c *Client) publish(ctx context.Context, request Fields) error {
+	ctx, cancel := c.session().orDefault(ctx, callTimeout)
+	defer cancel()
+	if err := c.publisher.wait(ctx); err != nil { // It must not overtake those of PublishAsync.
+		return err
+	}
+	_, err := c.Call(ctx, publishService, request)
 	return err
 }
 
@@ -4886,15 +5487,18 @@ func (s *Subscription) Next() (TopicEvent, error) {
 func (s *Subscription) Close() { s.cancel() }
 
 func (s *Subscription) read() error {
+	chunk, err := s.stream.Recv()
+	chunk, arrays := lift(chunk, "bodies", 2)
 	runs, err := As[[]struct {
 		TopicEvent
-		Bodies []json.RawMessage
-	}](s.stream.Recv())
+		Bodies json.RawMessage
+	}](chunk, err)
 	for _, run := range runs {
 		if run.Lost != 0 {
 			s.events = append(s.events, run.TopicEvent)
 		}
-		for _, run.Body = range run.Bodies {
+		arrays.restore(&run.Bodies)
+		for _, run.Body = range itemsOf(run.Bodies) {
 			s.events = append(s.events, run.TopicEvent)
 		}
 	}

@@ -13,6 +13,7 @@ const GO_WORKER = [
   "errors",
   "flow",
   "handler",
+  "json_text",
   "peer",
   "publish",
   "stream",

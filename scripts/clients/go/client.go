@@ -10,8 +10,9 @@ import (
 
 // A Client uses a cluster through one member at a time. Goroutines may share it.
 type Client struct {
-	inbox  atomic.Value // the topic of its notifications
-	worker *peer        // nil unless it belongs to a Worker
+	inbox     atomic.Value // the topic of its notifications
+	worker    *peer        // nil unless it belongs to a Worker
+	publisher publisher
 
 	mutex   sync.Mutex // guards the fields below
 	config  Config
@@ -48,8 +49,11 @@ func (c *Client) Secure(token string, authority []byte) error {
 	return nil
 }
 
-// Close ends operations in flight, releases locks and leases, and disconnects. Later use reconnects.
-func (c *Client) Close() {
+// Close sends the events of PublishAsync, for up to 10 s. Then it ends operations in flight, releases
+// locks and leases, and disconnects. Later use reconnects.
+func (c *Client) Close() { c.publisher.closeWith(c.disconnect) }
+
+func (c *Client) disconnect() {
 	c.mutex.Lock()
 	closing := c.current
 	c.current = nil

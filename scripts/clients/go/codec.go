@@ -66,35 +66,46 @@ func (m *message) failure() error {
 
 func decode(data []byte) (message, error) {
 	m := message{raw: data}
-	err := json.Unmarshal(data, &m)
+	rest, bodies := lift(data, "body", 1)
+	err := json.Unmarshal(rest, &m)
+	bodies.restore(&m.Body)
 	return m, err
 }
 
 // encode returns a line of JSON, or an error if it would not arrive unchanged.
 func encode(fields Fields) ([]byte, error) {
-	var line bytes.Buffer
-	encoder := json.NewEncoder(&line)
-	encoder.SetEscapeHTML(false)
-	if err := encoder.Encode(fields); err != nil {
+	data, err := marshal(fields)
+	if err != nil {
 		return nil, err
 	}
-	if line.Len() > messageBytes {
+	if len(data) >= messageBytes {
 		return nil, &Error{Code: "TOO_LARGE", Started: new(bool),
-			Message: fmt.Sprintf("The message has %d bytes; the limit is %d", line.Len(), messageBytes)}
+			Message: fmt.Sprintf("The message has %d bytes; the limit is %d", len(data)+1, messageBytes)}
 	}
-	if err := checkLoss(fields, line.Bytes()); err != nil {
-		return nil, err
-	}
-	return line.Bytes(), checkJSON(line.Bytes())
+	return append(data, '\n'), checkJSON(data)
 }
 
-// marshal is json.Marshal with the check of checkLoss.
-func marshal(value any) ([]byte, error) {
-	data, err := json.Marshal(value)
-	if err == nil {
-		err = checkLoss(value, data)
+// encodeValue is encode for a part of a message, with a limit of its own.
+func encodeValue(value any, what string, limit int) (json.RawMessage, error) {
+	data, err := marshal(value)
+	if err != nil {
+		return nil, err
 	}
-	return data, err
+	if len(data) > limit {
+		return nil, &Error{Code: "TOO_LARGE",
+			Message: fmt.Sprintf("The %s has %d bytes; the limit is %d", what, len(data), limit)}
+	}
+	return data, checkJSON(data)
+}
+
+// marshal returns compact JSON. With the error of checkLoss, it returns what is left of the value.
+func marshal(value any) ([]byte, error) {
+	var text jsonWriter
+	if err := text.write(value, 0); err != nil {
+		return nil, err
+	}
+	loss := checkLoss(value, text.Bytes())
+	return withoutNeedlessEscapes(text.Bytes()), loss
 }
 
 // warnedResults names what sendableResult has warned about, up to resultWarnings of them.
@@ -109,13 +120,11 @@ const resultWarnings = 1024
 // that JSON would empty or change is not refused, unlike a body: it becomes what JSON keeps of it,
 // with one warning for each what. A result that cannot be encoded is left for encode to refuse.
 func sendableResult(what string, result any) any {
-	var data bytes.Buffer
-	encoder := json.NewEncoder(&data)
-	encoder.SetEscapeHTML(false)
-	if encoder.Encode(result) != nil {
+	data, loss := marshal(result)
+	if data == nil {
 		return result
 	}
-	if loss := checkLoss(result, data.Bytes()); loss != nil {
+	if loss != nil {
 		warnedResults.Lock()
 		defer warnedResults.Unlock()
 		if !warnedResults.names[what] && len(warnedResults.names) < resultWarnings {
@@ -123,7 +132,7 @@ func sendableResult(what string, result any) any {
 			log.Printf("%v in %s. That content is dropped; this is reported once", loss, what)
 		}
 	}
-	return json.RawMessage(data.Bytes())
+	return encoded(data)
 }
 
 var errLoss = errors.New("muster: JSON cannot carry")
@@ -216,7 +225,7 @@ func encodesItself(v reflect.Value) bool {
 		t.Implements(reflect.TypeOf((*encoding.TextMarshaler)(nil)).Elem())
 }
 
-// checkJSON finds what a node would reject or round. data is a valid, compact JSON object.
+// checkJSON finds what a node would reject or round. data is valid, compact JSON.
 func checkJSON(data []byte) error {
 	if !utf8.Valid(data) {
 		return errors.New("muster: raw JSON must be valid UTF-8")
@@ -224,12 +233,7 @@ func checkJSON(data []byte) error {
 	for at, depth := 0, 0; at < len(data); at++ {
 		switch start, char := at, data[at]; {
 		case char == '"':
-			for at++; data[at] != '"'; at++ {
-				if data[at] == '\\' {
-					at++
-				}
-			}
-			if string(data[start:at+2]) == `"__proto__":` {
+			if at = endOfString(data, at); bytes.HasPrefix(data[start:], []byte(`"__proto__":`)) {
 				return errors.New(`muster: the key "__proto__" is not allowed`)
 			}
 		case char == '[' || char == '{':
@@ -239,8 +243,11 @@ func checkJSON(data []byte) error {
 		case char == ']' || char == '}':
 			depth--
 		case char == '-' || '0' <= char && char <= '9':
-			at += bytes.IndexAny(data[at:], ",]}") - 1
-			if err := checkNumber(string(data[start : at+1])); err != nil {
+			hasExponent := false
+			for ; at+1 < len(data) && data[at+1] != ',' && data[at+1] != ']' && data[at+1] != '}'; at++ {
+				hasExponent = hasExponent || data[at+1] > '9'
+			}
+			if err := checkNumber(data[start:at+1], hasExponent); err != nil {
 				return err
 			}
 		}
@@ -249,11 +256,12 @@ func checkJSON(data []byte) error {
 }
 
 // checkNumber rejects an integer whose digits change in a float64, and any number that overflows.
-func checkNumber(number string) error {
-	isInteger := !strings.ContainsAny(number, ".eE")
-	if isInteger && len(number) < 16 {
+func checkNumber(text []byte, hasExponent bool) error {
+	isInteger := !hasExponent && bytes.IndexByte(text, '.') < 0
+	if !hasExponent && (len(text) < 16 || !isInteger && len(text) < 300) {
 		return nil
 	}
+	number := string(text)
 	double, err := strconv.ParseFloat(number, 64)
 	if err != nil || isInteger && strconv.FormatFloat(double, 'f', -1, 64) != number {
 		return fmt.Errorf("muster: %s would arrive as %g: send it as a string", number, double)

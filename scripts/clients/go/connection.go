@@ -2,6 +2,7 @@ package muster
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -9,6 +10,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"runtime"
 	"sync/atomic"
 	"time"
 )
@@ -17,6 +19,9 @@ const (
 	dialTimeout  = 2 * time.Second  // for each address
 	patience     = 10 * time.Second // for a node that has accepted the connection, or is still joining a cluster
 	writeTimeout = 30 * time.Second
+
+	frameMessages = 32     // the most in a batch
+	frameBytes    = 65_536 // a larger message gains nothing from sharing a frame
 
 	pingInterval       = 2 * time.Second        // of silence, before each ping
 	pausedAfter        = 500 * time.Millisecond // a ping is this late only if the process was paused
@@ -29,14 +34,16 @@ const (
 type connection struct {
 	unansweredBytes int64 // sent since the last read; atomic, and first for its alignment
 	lateAt          int64 // for the reader to wake up, as time since openedAt, or 0; atomic
+	hasBatches      int32 // 1 once the node has agreed to them; atomic
 	*peer
 	openedAt time.Time
 	socket   net.Conn // nil for the pipes of a worker
 	reader   *bufio.Reader
-	frames   chan outgoingFrame
+	unread   []json.RawMessage // the rest of a batch
+	outgoing chan outgoingMessage
 }
 
-type outgoingFrame struct {
+type outgoingMessage struct {
 	data    []byte
 	written chan error
 }
@@ -44,8 +51,8 @@ type outgoingFrame struct {
 func (from *connector) open(
 	ctx context.Context, address string, handlers map[string]Handler, options []ServeOption,
 ) (*connection, error) {
-	c := &connection{frames: make(chan outgoingFrame), openedAt: time.Now()}
-	hello := Fields{"type": "hello", "protocol": 1, "role": "client", "version": clusterVersion,
+	c := &connection{outgoing: make(chan outgoingMessage), openedAt: time.Now()}
+	hello := Fields{"type": "hello", "protocol": 1, "role": "client", "version": clusterVersion, "batch": true,
 		"capabilities": withMeta(transactionalCapabilities, options)}
 	if cluster := from.book.pinned(); cluster != "" {
 		hello["cluster"] = cluster
@@ -60,7 +67,7 @@ func (from *connector) open(
 	if err != nil {
 		return nil, err
 	}
-	c.peer, c.reader = newPeer(handlers, c.writeFrame), bufio.NewReader(pingingReader{c})
+	c.peer, c.reader = newPeer(handlers, c.writeMessage), bufio.NewReaderSize(pingingReader{c}, frameBytes)
 	go c.writeLoop()
 	greeted := make(chan error, 1)
 	go func() { greeted <- c.greet(hello, &from.book) }()
@@ -85,10 +92,16 @@ func (c *connection) greet(hello Fields, book *addressBook) error {
 	if err := welcome.failure(); err != nil {
 		return err
 	}
-	var node greeting
+	var node struct {
+		greeting
+		Batch bool
+	}
 	_ = json.Unmarshal(welcome.raw, &node)
 	if err := node.checkVersion(); err != nil {
 		return err
+	}
+	if node.Batch {
+		atomic.StoreInt32(&c.hasBatches, 1)
 	}
 	return book.pin(welcome.Cluster)
 }
@@ -118,20 +131,18 @@ func (c *connection) close() {
 	c.socket.Close()
 }
 
-// writeFrame hands the frame to writeLoop, so that a caller can give up without cutting it short.
-func (c *connection) writeFrame(ctx context.Context, payload []byte) error {
-	header := make([]byte, 4, 4+len(payload))
-	binary.BigEndian.PutUint32(header, uint32(len(payload)))
-	frame := outgoingFrame{append(header, payload...), make(chan error, 1)}
+// writeMessage hands a message to writeLoop, so that a caller can give up without cutting it short.
+func (c *connection) writeMessage(ctx context.Context, data []byte) error {
+	m := outgoingMessage{data, make(chan error, 1)}
 	select {
-	case c.frames <- frame:
+	case c.outgoing <- m:
 	case <-c.closed:
 		return connectionLost(errNotSent)
 	case <-ctx.Done():
 		return contextError(ctx)
 	}
 	select {
-	case err := <-frame.written:
+	case err := <-m.written:
 		return err
 	case <-ctx.Done():
 		return nil // It may still arrive.
@@ -140,21 +151,80 @@ func (c *connection) writeFrame(ctx context.Context, payload []byte) error {
 
 func (c *connection) writeLoop() {
 	defer c.close()
+	var next []outgoingMessage
 	for {
-		select {
-		case <-c.drained:
-			return
-		case frame := <-c.frames:
-			atomic.AddInt64(&c.unansweredBytes, int64(len(frame.data)))
-			_ = c.socket.SetWriteDeadline(time.Now().Add(writeTimeout))
-			if _, err := c.socket.Write(frame.data); err != nil {
-				c.retire()
-				frame.written <- connectionLost(errNotSent) // A node ignores half a frame.
+		if len(next) == 0 {
+			select {
+			case <-c.drained:
 				return
+			case m := <-c.outgoing:
+				next = append(next, m)
 			}
-			frame.written <- nil
+		}
+		var batch []outgoingMessage
+		batch, next = c.gather(next)
+		err := c.writeFrame(batch)
+		if err != nil {
+			c.retire()
+			batch = append(batch, next...)
+		}
+		for _, m := range batch {
+			m.written <- err
+		}
+		if err != nil {
+			return
 		}
 	}
+}
+
+// gather adds the messages that wait to a first one. next is one that has not fitted.
+func (c *connection) gather(first []outgoingMessage) (batch, next []outgoingMessage) {
+	if atomic.LoadInt32(&c.hasBatches) == 0 {
+		return first, nil
+	}
+	if c.isShared() {
+		runtime.Gosched() // Goroutines that the same frame has woken may join.
+	}
+	batch = first
+	for size := len(first[0].data); len(batch) < frameMessages && size < frameBytes; {
+		select {
+		case m := <-c.outgoing:
+			if size += len(m.data); size > frameBytes {
+				return batch, []outgoingMessage{m}
+			}
+			batch = append(batch, m)
+		default:
+			return batch, nil
+		}
+	}
+	return batch, nil
+}
+
+func (c *connection) isShared() bool {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	return len(c.pending)+len(c.serving) > 1
+}
+
+func (c *connection) writeFrame(batch []outgoingMessage) error {
+	frame := make([]byte, 4, 4+len(batch)*len(batch[0].data)+1)
+	if len(batch) > 1 {
+		frame = append(frame, '[')
+		for _, m := range batch {
+			frame = append(frame, m.data...)
+			frame[len(frame)-1] = ',' // in place of the newline
+		}
+		frame[len(frame)-1] = ']'
+	} else if frame = append(frame, batch[0].data...); atomic.LoadInt32(&c.hasBatches) == 1 {
+		frame = frame[:len(frame)-1] // Only a hello needs its newline, for a server of another protocol.
+	}
+	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
+	atomic.AddInt64(&c.unansweredBytes, int64(len(frame)))
+	_ = c.socket.SetWriteDeadline(time.Now().Add(writeTimeout))
+	if _, err := c.socket.Write(frame); err != nil {
+		return connectionLost(errNotSent) // A node ignores half a frame.
+	}
+	return nil
 }
 
 // A pingingReader pings a silent member, and fails if it stays silent.
@@ -187,18 +257,32 @@ func (r pingingReader) Read(buffer []byte) (int, error) {
 }
 
 func (c *connection) read() (message, error) {
+	for len(c.unread) == 0 {
+		payload, err := c.readFrame()
+		if err != nil {
+			return message{}, err
+		}
+		if !bytes.HasPrefix(payload, []byte("[")) {
+			return decode(payload)
+		}
+		c.unread = itemsOf(payload)
+	}
+	item := c.unread[0]
+	c.unread = c.unread[1:]
+	return decode(item)
+}
+
+func (c *connection) readFrame() ([]byte, error) {
 	var length uint32
 	if err := binary.Read(c.reader, binary.BigEndian, &length); err != nil {
-		return message{}, err
+		return nil, err
 	}
 	if length > messageBytes {
-		return message{}, errors.New("the answer is not a Muster message")
+		return nil, errors.New("the answer is not a Muster message")
 	}
 	payload := make([]byte, length)
-	if _, err := io.ReadFull(c.reader, payload); err != nil {
-		return message{}, err
-	}
-	return decode(payload)
+	_, err := io.ReadFull(c.reader, payload)
+	return payload, err
 }
 
 // start begins reading, and asks for the other members.

@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	heartbeatInterval = time.Second     // also the time until a running job hears of its cancellation
-	takeWait          = 5 * time.Second // also how long a lost reply can go unnoticed
+	heartbeatInterval = time.Second      // also the time until a running job hears of its cancellation
+	takeWait          = 5 * time.Second  // also how long a lost reply can go unnoticed
+	gatherTime        = time.Millisecond // for jobs that started together to finish, and share the next take
 	defaultDrain      = 10 * time.Second
 	abortGrace        = time.Second // for aborted handlers at shutdown; then their jobs are released
 )
@@ -39,13 +40,14 @@ type jobWorker struct {
 // A consumer is one lease.
 type consumer struct {
 	*jobWorker
-	id         string
-	lease      time.Duration
-	held, open context.Context // end when its handlers must stop, and when it has closed
-	drop, end  context.CancelFunc
-	handlers   sync.WaitGroup
-	cancels    sync.Map // the context.CancelFunc of each running job, by token
-	closing    sync.Once
+	id          string
+	lease       time.Duration
+	held, open  context.Context // end when its handlers must stop, and when it has closed
+	drop, end   context.CancelFunc
+	handlers    sync.WaitGroup
+	cancels     sync.Map // the context.CancelFunc of each running job, by token
+	closing     sync.Once
+	settlements settlements
 
 	mutex     sync.Mutex // guards the fields below
 	heldUntil time.Time
@@ -185,7 +187,7 @@ func callBack(name string, callback func()) {
 // send retries a request until ctx ends, and reports an outage now and then.
 func (w *jobWorker) send(ctx context.Context, body Fields) (json.RawMessage, error) {
 	r := stateRequest{service: queueService, body: body.with(Fields{"queue": w.queue}), traceparent: jobTrace(ctx)}
-	if body["op"] == "take" {
+	if body["op"] == "take" && body["settle"] == nil {
 		r.wait, r.body["waitMs"] = takeWait, takeWait.Milliseconds()
 	}
 	for {
@@ -211,6 +213,7 @@ func (w *jobWorker) openConsumer(ctx context.Context) (*consumer, error) {
 	}
 	lease := time.Duration(reply.LeaseMs)*time.Millisecond - leaseMargin
 	c := &consumer{jobWorker: w, id: reply.Consumer, lease: lease, heldUntil: sentAt.Add(lease)}
+	c.settlements.unanswered = map[*settlement]bool{}
 	c.open, c.end = context.WithCancel(context.Background())
 	c.held, c.drop = context.WithCancel(valuesOnly{context.Background(), ctx})
 	w.session.consumers.Store(c, nil)
@@ -224,31 +227,28 @@ func (w *jobWorker) openConsumer(ctx context.Context) (*consumer, error) {
 
 // takeJobs starts jobs until ctx ends, or it returns why the lease is lost.
 func (c *consumer) takeJobs(ctx context.Context) error {
-	type taken struct {
-		Jobs                 []delivery
-		Cursor, RunTimeoutMs int64
-	}
 	// Without ctx's deadline: the master does not let a take wait when that is near.
 	taking, cancel := until(c.held, ctx.Done())
 	defer cancel()
-	for cursor := int64(0); taking.Err() == nil && c.slots.enter(taking) == nil; {
-		reserved := 1
-		for ; len(c.slots) < cap(c.slots); reserved++ {
-			c.slots <- struct{}{}
+	defer c.setTakeDue(false)
+	for cursor, reserved := int64(0), 0; taking.Err() == nil; {
+		if reserved = c.reserveSlots(taking, reserved); reserved == 0 {
+			break
 		}
-		take := Fields{"op": "take", "consumer": c.id, "cursor": cursor, "max": reserved, "workflows": true}
-		reply, err := As[taken](c.send(taking, take))
+		reply, err := c.take(taking, cursor, reserved)
 		if err != nil && taking.Err() == nil {
 			c.abort(err)
 		}
+		c.setTakeDue(true)
+		unused := reserved
 		// After a pause, these jobs may belong to another consumer.
 		if c.checkLease(); taking.Err() == nil {
-			cursor, reserved = reply.Cursor, reserved-len(reply.Jobs)
+			cursor, unused = reply.Cursor, reserved-len(reply.Jobs)
 			for _, job := range reply.Jobs {
 				c.start(job, time.Duration(reply.RunTimeoutMs)*time.Millisecond)
 			}
 		}
-		for ; reserved > 0; reserved-- {
+		for ; unused > 0; unused-- {
 			c.slots.leave()
 		}
 	}
@@ -257,14 +257,63 @@ func (c *consumer) takeJobs(ctx context.Context) error {
 	return c.reason
 }
 
+// reserveSlots waits for a slot, and briefly for as many as are expected. It returns 0 if ctx ends.
+func (c *consumer) reserveSlots(ctx context.Context, expected int) int {
+	gathering, cancel := context.WithTimeout(ctx, gatherTime)
+	defer cancel()
+	if c.slots.enter(ctx) != nil {
+		return 0
+	}
+	reserved := 1
+	for reserved < expected && c.slots.enter(gathering) == nil {
+		reserved++
+	}
+	for ; len(c.slots) < cap(c.slots); reserved++ {
+		c.slots <- struct{}{}
+	}
+	return reserved
+}
+
+type taken struct {
+	Jobs                 []delivery
+	Cursor, RunTimeoutMs int64
+	Refused              map[string]*Error
+}
+
+// take sends the settlements that wait with a request for jobs.
+func (c *consumer) take(ctx context.Context, cursor int64, most int) (taken, error) {
+	request := Fields{"op": "take", "consumer": c.id, "cursor": cursor, "max": most, "workflows": true}
+	batch := c.settlementsForTake()
+	if len(batch) > 0 {
+		request["settle"] = settleField(batch)
+	}
+	data, err := c.send(ctx, request)
+	data, bodies := lift(data, "body", 3)
+	reply, err := As[taken](data, err)
+	if err != nil && len(batch) > 0 { // If they were not the cause, the next take fails too.
+		go c.sendSettlements(batch)
+		return taken{Cursor: cursor}, nil
+	}
+	answerSettlements(batch, reply.Refused, nil)
+	for _, job := range reply.Jobs {
+		bodies.restore(&job.Body)
+	}
+	return reply, err
+}
+
 func (c *consumer) start(job delivery, timeout time.Duration) {
 	running, cancel := context.WithTimeout(WithJobTrace(c.held, job.Traceparent), timeout)
 	job.hold(c, running)
 	c.cancels.Store(job.Token, cancel)
 	c.handlers.Add(1)
+	var leaving sync.Once
+	job.freeSlot = func() (wasHeld bool) {
+		leaving.Do(func() { wasHeld = true; c.slots.leave() })
+		return wasHeld
+	}
 	go func() {
 		defer c.handlers.Done()
-		defer c.slots.leave()
+		defer job.freeSlot()
 		defer c.cancels.Delete(job.Token)
 		defer cancel()
 		if err := job.run(c.handler, job.Workflow); err != nil && c.held.Err() == nil {
@@ -346,6 +395,7 @@ func (c *consumer) close(ctx context.Context) {
 		c.drop()
 		ctx, cancel := context.WithTimeout(ctx, heartbeatInterval)
 		defer cancel()
+		c.awaitSettlements(ctx)
 		_, _ = c.send(ctx, Fields{"op": "close", "consumer": c.id})
 		c.end()
 		c.session.consumers.Delete(c)

@@ -33,6 +33,12 @@ func InDoubt(err error) bool {
 	return details["outcome"] == "unknown"
 }
 
+// isInvalid reports whether a request had no effect because of what it contains.
+func isInvalid(err error) bool {
+	code := Code(err)
+	return err != nil && !InDoubt(err) && (code == "" || code == "BAD_REQUEST" || code == "TOO_LARGE")
+}
+
 // findError returns the Error in err's chain, or an empty one.
 func findError(err error) *Error {
 	found := &Error{}

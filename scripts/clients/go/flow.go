@@ -69,23 +69,10 @@ func (s *streamEnd) finish(err error) {
 	s.changed.Broadcast()
 }
 
-func encodeChunk(chunk any) (json.RawMessage, error) {
-	line, err := encode(Fields{"": chunk})
-	if err != nil {
-		return nil, err
-	}
-	data := line[len(`{"":`) : len(line)-len("}\n")]
-	if len(data) > chunkBytes {
-		return nil, &Error{Code: "TOO_LARGE",
-			Message: fmt.Sprintf("The chunk has %d bytes; the limit is %d", len(data), chunkBytes)}
-	}
-	return data, nil
-}
-
 // Send sends a chunk, and waits while the other end is behind. It returns the stream's error, or
 // io.EOF if the handler has already succeeded.
 func (s *streamEnd) Send(chunk any) error {
-	data, err := encodeChunk(chunk)
+	data, err := encodeValue(chunk, "chunk", chunkBytes)
 	if err != nil {
 		return err
 	}

@@ -24,6 +24,7 @@ type Job struct {
 	Checkpoint       json.RawMessage // the last one saved, or nil
 
 	consumer *consumer
+	freeSlot func() bool // lets the worker start another job
 	state    *jobRun
 	steps    *jobSteps
 	mutex    sync.Mutex // orders writes and settlements; guards Checkpoint and the fields below
@@ -71,9 +72,13 @@ func (j *Job) Progress(progress any) error {
 // Done finishes the job together with its effects. After an error it is still held.
 func (j *Job) Done(result any, then JobEffects) error {
 	j.state.exitIfEnded()
-	return j.end(true, Fields{"op": "complete", "token": j.Token, "result": j.sendable("job", result), "then": Fields{
+	request := Fields{"op": "complete", "token": j.Token, "result": j.sendable("job", result), "then": Fields{
 		"if": append([]Condition{}, then.If...), "keys": append([]Op{}, then.Keys...),
-		"jobs": jobFields(then.Jobs, Fields{"queue": j.Queue})}})
+		"jobs": jobFields(then.Jobs, Fields{"queue": j.Queue})}}
+	return j.end(true, func() error {
+		_, err := j.consumer.send(j.tracing(), request)
+		return err
+	})
 }
 
 // Fail fails this attempt.
@@ -132,7 +137,7 @@ func (j *Job) run(handler JobHandler, workflow *stepPage) error {
 			err = j.steps.saveNotes()
 		}
 		if err == nil {
-			err = j.settle(ending.action, ending.fields)
+			err = j.conclude(ending.action, ending.fields)
 		}
 		if err != nil {
 			if ending := j.steps.endingAfter("waits", err); ending.failure != nil {
@@ -141,10 +146,10 @@ func (j *Job) run(handler JobHandler, workflow *stepPage) error {
 		}
 	case err == nil:
 		// Encoding the result runs the program's own methods.
-		err = isolate(func() error { return j.settle("done", Fields{"result": j.sendable("job", result)}) })
+		err = isolate(func() error { return j.conclude("done", Fields{"result": j.sendable("job", result)}) })
 	case Code(err) == "CANCELLED" && j.steps.isCompensating():
 		if err = j.steps.unfinishedCompensation(); err == nil {
-			err = j.settle("done", nil)
+			err = j.conclude("done", nil)
 		}
 	}
 	j.mutex.Lock()
@@ -163,9 +168,9 @@ func (j *Job) run(handler JobHandler, workflow *stepPage) error {
 	j.steps.retractFailures(err)
 	// The engine would turn dead into cancelled, which hides that compensation has failed.
 	if isFinal && !j.steps.holds(func() bool { return j.steps.cancelled }) {
-		return j.settle("dead", errorField(err))
+		return j.conclude("dead", errorField(err))
 	}
-	return j.settle("fail", errorField(err))
+	return j.conclude("fail", errorField(err))
 }
 
 // refused notes an error that every attempt would meet: if the handler returns it, the job is dead.
@@ -195,27 +200,33 @@ func (j *Job) save(field string, value any) error {
 	if err != nil {
 		return j.refused(field, err)
 	}
-	request := j.nextWrite().with(Fields{"op": "save", field: json.RawMessage(data)})
+	request := j.nextWrite().with(Fields{"op": "save", field: encoded(data)})
 	if _, err = j.consumer.send(j.consumer.open, request); err == nil && field == "checkpoint" {
 		j.Checkpoint = data
 	}
 	return j.refused(field, err)
 }
 
-func (j *Job) settle(action string, fields Fields) error {
-	return j.end(action == "done", Fields{"op": "settle", "settle": []Fields{fields.with(Fields{"token": j.Token, "action": action})}})
+func (j *Job) settle(action string, fields Fields) error { return j.settleWith(action, fields, nil) }
+
+// conclude is settle for a job whose handler has ended, and so needs its slot no longer.
+func (j *Job) conclude(action string, fields Fields) error {
+	return j.settleWith(action, fields, j.freeSlot)
 }
 
-func (j *Job) end(hasResult bool, request Fields) error {
+func (j *Job) settleWith(action string, fields Fields, freeSlot func() bool) error {
+	return j.end(action == "done", func() error {
+		return j.consumer.settle(fields.with(Fields{"token": j.Token, "action": action}), freeSlot)
+	})
+}
+
+func (j *Job) end(hasResult bool, send func() error) error {
 	j.mutex.Lock()
 	defer j.mutex.Unlock()
 	if j.settled {
 		return &Error{Code: "NOT_HELD", Message: "Job " + j.ID + " was already settled"}
 	}
-	reply, err := As[struct{ Refused map[string]*Error }](j.consumer.send(j.tracing(), request))
-	if refusal := reply.Refused[j.Token]; refusal != nil {
-		err = refusal
-	}
+	err := send()
 	// "settled" means that an attempt whose reply was lost took effect.
 	if details, _ := findError(err).Details.(map[string]any); details["settled"] == true {
 		err = nil

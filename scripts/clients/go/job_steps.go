@@ -623,7 +623,7 @@ func (s *jobSteps) append(records ...Fields) error {
 			break
 		}
 		delete(rest, stepsMark)
-		checkpoint, err := json.Marshal(rest)
+		checkpoint, err := marshal(rest)
 		if err == nil {
 			err = s.write(Fields{"steps": moved, "checkpoint": json.RawMessage(checkpoint)})
 		}

@@ -40,7 +40,12 @@ func withOptions[Option ~func(Fields)](fields Fields, options []Option) Fields {
 // Get returns the entry of a key, or nil if there is none.
 func (c *Client) Get(ctx context.Context, key string, options ...ReadOption) (*Entry, error) {
 	query := withOptions(Fields{"op": "get", "key": key}, options)
-	answer, err := As[outcome[OpResult]](c.session().query(ctx, query))
+	reply, err := c.session().query(ctx, query)
+	reply, values := lift(reply, "value", 3)
+	answer, err := As[outcome[OpResult]](reply, err)
+	if answer.Result.Entry != nil {
+		values.restore(&answer.Result.Entry.Value)
+	}
 	return answer.Result.Entry, err
 }
 
@@ -53,9 +58,14 @@ func (c *Client) List(ctx context.Context, prefix string, options ...ReadOption)
 	var entries []Entry
 	s, query := c.session(), withOptions(Fields{"op": "list", "prefix": prefix}, options)
 	for {
-		answer, err := As[outcome[page]](s.query(ctx, query))
+		reply, err := s.query(ctx, query)
+		reply, values := lift(reply, "value", 4)
+		answer, err := As[outcome[page]](reply, err)
 		if err != nil {
 			return nil, err
+		}
+		for at := range answer.Result.Entries {
+			values.restore(&answer.Result.Entries[at].Value)
 		}
 		if entries = append(entries, answer.Result.Entries...); !answer.Result.More {
 			return entries, nil

@@ -34,5 +34,5 @@ func publishFrom(ctx context.Context, request Fields) error {
 }
 
 func publication(topic string, body any, wait bool) Fields {
-	return Fields{"events": []Fields{{"topic": topic, "body": body}}, "wait": wait}
+	return Fields{"events": []any{Fields{"topic": topic, "body": body}}, "wait": wait}
 }

@@ -94,11 +94,20 @@ func (q Queue) Delete(ctx context.Context, force bool) (int, error) {
 
 // Put enqueues a job. With a handler's context, the job continues its trace.
 func (q Queue) Put(ctx context.Context, job NewJob) (EnqueuedJob, error) {
-	jobs, err := q.PutMany(ctx, []NewJob{job})
+	fields := jobFields([]NewJob{job}, nil)[0]
+	if job.ID != "" { // In PostgreSQL it may wait for a transaction, and would hold up the others.
+		return q.putOne(ctx, fields)
+	}
+	data, err := marshal(fields)
 	if err != nil {
 		return EnqueuedJob{}, err
 	}
-	return jobs[0], nil
+	return q.client.session().puts.put(ctx, q, data)
+}
+
+func (q Queue) putOne(ctx context.Context, job any) (EnqueuedJob, error) {
+	reply, err := As[struct{ Jobs [1]EnqueuedJob }](q.ask(ctx, "put", Fields{"jobs": []any{job}}))
+	return reply.Jobs[0], err
 }
 
 // PutMany enqueues up to 1,000 jobs: all of them or none.

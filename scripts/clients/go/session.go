@@ -1,6 +1,7 @@
 package muster
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -30,6 +31,7 @@ type session struct {
 	sequences         *sequences
 	stall             stallMeter
 	routes            routes
+	puts              sharedPuts
 }
 
 // A stateRequest is safe to repeat.
@@ -45,6 +47,9 @@ type outcome[Result any] struct {
 	Revision int64
 	Result   Result
 }
+
+// doubtKey is the context key of a *bool, which request sets if an attempt goes unanswered.
+type doubtKey struct{}
 
 // request sends r until a member answers it or ctx ends.
 func (s *session) request(ctx context.Context, r stateRequest) (json.RawMessage, error) {
@@ -64,6 +69,9 @@ func (s *session) request(ctx context.Context, r stateRequest) (json.RawMessage,
 			return nil, err // The request could not be encoded.
 		}
 		inDoubt = inDoubt || InDoubt(err)
+		if wasInDoubt, ok := ctx.Value(doubtKey{}).(*bool); ok {
+			*wasInDoubt = inDoubt
+		}
 		failure := findError(err)
 		if failure.Retryable {
 			if sleep(ctx, backoff) {
@@ -191,6 +199,9 @@ func (s *session) close() {
 
 // refusalIn returns the error of a reply with "ok": false.
 func refusalIn(reply json.RawMessage) error {
+	if bytes.HasPrefix(reply, []byte(`{"ok":true`)) {
+		return nil
+	}
 	answer, err := As[struct{ Error *Error }](reply, nil)
 	if answer.Error != nil {
 		return answer.Error

@@ -98,7 +98,7 @@ func (s *ServerStream) Send(chunk any) error {
 	if s.peer != nil {
 		return s.streamEnd.Send(chunk)
 	}
-	data, err := encodeChunk(chunk)
+	data, err := encodeValue(chunk, "chunk", chunkBytes)
 	if err != nil {
 		return err
 	}

@@ -35,13 +35,21 @@ type Subscription struct {
 // Publish returns once a member has the event, and bound queues have stored it. A subscriber that
 // is too far behind loses it.
 func (c *Client) Publish(ctx context.Context, topic string, body any) error {
-	_, err := c.Call(ctx, publishService, publication(topic, body, false))
-	return err
+	return c.publish(ctx, publication(topic, body, false))
 }
 
 // PublishAndWait also waits until subscribers have room.
 func (c *Client) PublishAndWait(ctx context.Context, topic string, body any) error {
-	_, err := c.Call(ctx, publishService, publication(topic, body, true))
+	return c.publish(ctx, publication(topic, body, true))
+}
+
+func (c *Client) publish(ctx context.Context, request Fields) error {
+	ctx, cancel := c.session().orDefault(ctx, callTimeout)
+	defer cancel()
+	if err := c.publisher.wait(ctx); err != nil { // It must not overtake those of PublishAsync.
+		return err
+	}
+	_, err := c.Call(ctx, publishService, request)
 	return err
 }
 
@@ -100,15 +108,18 @@ func (s *Subscription) Next() (TopicEvent, error) {
 func (s *Subscription) Close() { s.cancel() }
 
 func (s *Subscription) read() error {
+	chunk, err := s.stream.Recv()
+	chunk, arrays := lift(chunk, "bodies", 2)
 	runs, err := As[[]struct {
 		TopicEvent
-		Bodies []json.RawMessage
-	}](s.stream.Recv())
+		Bodies json.RawMessage
+	}](chunk, err)
 	for _, run := range runs {
 		if run.Lost != 0 {
 			s.events = append(s.events, run.TopicEvent)
 		}
-		for _, run.Body = range run.Bodies {
+		arrays.restore(&run.Bodies)
+		for _, run.Body = range itemsOf(run.Bodies) {
 			s.events = append(s.events, run.TopicEvent)
 		}
 	}

@@ -93,6 +93,9 @@ func (j *fakeJob) answer(m fakeMessage) (any, error) {
 	if err != nil || r.Op == "heartbeat" || r.Op == "open" || r.Op == "close" {
 		return muster.Fields{"consumer": "consumer", "leaseMs": dayMs}, err
 	}
+	if len(r.Settle) > 0 { // A take that settles does not wait, so it may deliver nothing.
+		r.Op = "settle"
+	}
 	if r.Op != "take" {
 		j.mutex.Lock()
 	} else if !j.mutex.TryLock() {
@@ -130,7 +133,7 @@ func (j *fakeJob) answer(m fakeMessage) (any, error) {
 	default:
 		err = j.write(r)
 	}
-	return muster.Fields{"index": index}, err
+	return muster.Fields{"index": index, "cursor": j.run.Runs}, err
 }
 
 func (r queueRequest) check() (err error) {
