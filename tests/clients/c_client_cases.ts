@@ -186,6 +186,28 @@ export const C_CASES: Record<string, (run: Run, node: Node) => Promise<void>> = 
     await run("settle", [job, RELEASE]);
   },
 
+  async "threads share takes and settlements, and a bad job fails alone"(run, node) {
+    for (const takesNext of [false, true]) {
+      const queue = node.queue(`shared-${crypto.randomUUID()}`);
+      await queue.create({ attempts: 1 });
+      const bodies: Json[] = Array.from({ length: 200 }, (_, number) => number);
+      bodies.splice(100, 2, "\0", "\ufffd");
+      const enqueued = await queue.putMany(bodies.map((body) => ({ body })));
+      const workOff = async () =>
+        (await Promise.all([1, 2, 3, 4].map(() => run("work-off", [queue.name, takesNext]))))
+          .flat();
+      assertEquals(await workOff(), ["BAD_MESSAGE"]);
+      for (const [at, { id }] of enqueued.entries()) {
+        if (bodies[at] !== "\0") assertEquals(await queue.result(id), bodies[at]);
+      }
+      // This result is too large. Its job may come again, once its consumer has closed.
+      await queue.putMany(bodies.with(100, "x".repeat(70_000)).map((body) => ({ body })));
+      assertEquals(new Set(await workOff()), new Set(["TOO_LARGE"]));
+      assertEquals((await queue.show()).counts.done, 2 * 199);
+      await queue.delete({ force: true });
+    }
+  },
+
   async "events reach a subscription and a subscribed service"(run, node) {
     assertEquals(await codeOf(run("subscribe", ["a..b"])), "BAD_REQUEST");
     const heard = signal();

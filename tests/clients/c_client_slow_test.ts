@@ -13,7 +13,7 @@ import { CLIENT_CASES, FAILOVER_CASES } from "./client_cases.ts";
 import { ClientProgram } from "../support/clients/client_program.ts";
 import { testWith } from "./conformance.ts";
 import { CONNECTION_CASES } from "./connection_cases.ts";
-import { EVENT_CASES } from "./event_cases.ts";
+import { EVENT_CASES, QUEUED_EVENT_CASES } from "./event_cases.ts";
 import { HungMember } from "./hung_member.ts";
 import { LIBRARY_CASES } from "./library_cases.ts";
 import { lossyProxy } from "./lossy_proxy.ts";
@@ -65,7 +65,7 @@ testWith(["cc", "cJSON"], "a C client conforms under sanitizers", async (folder,
     for (const [name, check] of Object.entries(CONNECTION_CASES)) {
       await test.step(name, () => check({ node, client, start }));
     }
-    for (const [name, check] of Object.entries(EVENT_CASES)) {
+    for (const [name, check] of Object.entries({ ...EVENT_CASES, ...QUEUED_EVENT_CASES })) {
       await test.step(name, () => check({ node, client, start }));
     }
     await runAll("plain", client.do.bind(client), node);

@@ -18,6 +18,7 @@ import { WELCOME } from "./watched_member.ts";
 const FROZEN_MS = 2_600;
 /** Just more than an address gets while others are untried. */
 const SLOW_MS = 2_200;
+const HUNG_MS = 60_000;
 const OUTAGE_MS = 1_000;
 const BRIEF = { MUSTER_TIMEOUT: "500ms" };
 
@@ -77,6 +78,22 @@ export const CONNECTION_CASES: typeof LIBRARY_CASES = {
     assertEquals(await client.call("echo", 1), 1);
     assert(dials <= 25, `${dials} dials in ${OUTAGE_MS} ms`);
     assertEquals(proxy.accepted() - dials, 1);
+  },
+
+  async "after a failed round, a hung address does not hold up the next"({ node, start }) {
+    await using hung = await lossyProxy(node.address);
+    await using healthy = await lossyProxy(node.address);
+    hung.admitAfter(Infinity);
+    healthy.hideMembers();
+    await using client = start([hung.address, healthy.address]);
+    await client.call("echo");
+    healthy.admitAfter(Infinity);
+    healthy.cut();
+    await until(async () => await codeOf(client.call("echo")) === "NO_CLUSTER");
+    hung.admitAfter(HUNG_MS);
+    healthy.admitAfter(0);
+    // The call would time out before a library that waits for a busy node gives up on it.
+    assertEquals(await client.call("echo", 1), 1);
   },
 };
 

@@ -221,6 +221,26 @@ export const QUEUE_CASES: Record<string, (fixture: LibraryFixture) => Promise<vo
     );
   },
 
+  async "puts and jobs that run at once each have their own outcome"({ node, client }) {
+    const queue = node.queue("at-once");
+    await queue.create({ maxJobs: 60 });
+    const bodies = Array.from({ length: 64 }, (_, n) => n % 8 === 3 ? "huge" : n);
+    const puts = await Promise.allSettled(
+      bodies.map((body) => client.do("enqueue", [queue.name, body])),
+    );
+    const refusals = puts.flatMap((put) => put.status === "rejected" ? [put.reason.code] : []);
+    assertEquals(refusals, Array(4).fill("QUEUE_FULL"));
+    const stopped = client.do("work", [queue.name, 16, PATIENCE_MS]);
+    for (const [at, put] of puts.entries()) {
+      if (put.status === "rejected") continue;
+      const result = queue.result((put.value as unknown as EnqueuedJob).id);
+      if (bodies[at] === "huge") assertMatch((await failureOf(result)).message, /cannot be stored/);
+      else assertEquals(await result, bodies[at]);
+    }
+    await Promise.all([client.do("stop", [queue.name]), stopped]);
+    assertEquals((await queue.show()).totals.losses, 0);
+  },
+
   async "repeated steps are numbered alike in every language"(fixture) {
     await using jobs = await workedQueue(fixture, { attempts: 1 });
     // Each action fails once, and then returns its position and whether a checkpoint was delivered.
@@ -330,5 +350,25 @@ export const QUEUE_CASES: Record<string, (fixture: LibraryFixture) => Promise<vo
     proxy.dropAll(undefined);
     jobs.openGate();
     assertEquals(await jobs.run(1), 1);
+  },
+};
+
+/** What a worker does to save requests. */
+export const SETTLEMENT_CASES: typeof QUEUE_CASES = {
+  async "settlements travel with the next take, also if its reply is lost"({ node, start }) {
+    let carried = 0;
+    await using proxy = await lossyProxy(node.address, ({ service, body }) => {
+      const request = body as QueueRequest;
+      if (service !== QUEUE_SERVICE || request.op !== "take" || !request.settle?.length) return;
+      if (carried++ === 0) void proxy.dropNext('"token"');
+    });
+    await using client = start([proxy.address]);
+    await using jobs = await workedQueue({ node, client });
+    const enqueued = await jobs.queue.putMany(Array.from({ length: 40 }, (_, body) => ({ body })));
+    for (const [body, { id }] of enqueued.entries()) {
+      assertEquals(await jobs.queue.result(id), body);
+    }
+    const { failures, losses } = (await jobs.queue.show()).totals;
+    assertEquals([carried > 0, failures, losses], [true, 0, 0]);
   },
 };

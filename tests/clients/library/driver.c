@@ -103,6 +103,41 @@ static cJSON *publish_and_exit(muster_client *client, const char *topic, int cou
     return NULL;
 }
 
+static cJSON *publish_queued(muster_client *client, const cJSON *events, const char *ending,
+                             muster_error **error) {
+    for (const cJSON *event = events->child; event && !*error; event = event->next) {
+        const char *topic = event->child->valuestring;
+        if (!event->next && strcmp(ending, "publish") == 0)
+            return muster_post(client, topic, event->child->next, false, NULL, error);
+        *error = muster_post_async(client, topic, event->child->next);
+    }
+    if (strcmp(ending, "close") == 0) {
+        muster_close(client);
+        _exit(EXIT_SUCCESS);
+    }
+    if (!*error) *error = muster_flush(client);
+    return NULL;
+}
+
+/* Works until the queue is empty, and returns the codes of its errors. A job's result is its body. */
+static cJSON *work_off(muster_client *client, const char *queue, bool takes_next) {
+    cJSON *codes = cJSON_CreateArray();
+    for (muster_job *job = NULL;;) {
+        muster_error *error = NULL;
+        if (job) {
+            cJSON *result = cJSON_Duplicate(FIELD(muster_job_message(job), "body"), true);
+            error = takes_next ? muster_settle_and_take(&job, MUSTER_JOB_DONE, result)
+                               : muster_settle(job, MUSTER_JOB_DONE, result);
+            if (!takes_next) job = NULL;
+            cJSON_Delete(result);
+        } else if (!(job = muster_dequeue(client, queue, 0, &error)) && !error) {
+            return codes;
+        }
+        if (error) cJSON_AddItemToArray(codes, cJSON_CreateString(error->code));
+        muster_error_free(error);
+    }
+}
+
 static cJSON *perform(muster_client *client, muster_call *served, const cJSON *request,
                       muster_error **error) {
     const char *what = FIELD(request, "do")->valuestring;
@@ -142,6 +177,8 @@ static cJSON *perform(muster_client *client, muster_call *served, const cJSON *r
     if (IS("post")) return muster_post(client, TEXT(0), AT(1), true, &options, error);
     if (IS("publish")) return muster_post(client, TEXT(0), AT(1), false, &options, error);
     if (IS("publish-and-exit")) return publish_and_exit(client, TEXT(0), INTEGER(1), error);
+    if (IS("publish-queued")) return publish_queued(client, AT(0), TEXT(1), error);
+    if (IS("work-off")) return work_off(client, TEXT(0), cJSON_IsTrue(AT(1)));
     if (IS("subscribe")) return handle_of(muster_subscribe(client, TEXT(0), TEXT(1), error));
     if (IS("next")) return muster_next_event(OBJECT(0), INTEGER(1), error);
     if (IS("subscribe-service")) {

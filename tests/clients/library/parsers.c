@@ -140,7 +140,28 @@ static void check_frame(void) {
     free(wire.data);
 }
 
+/* A number parses back unchanged, and has the text that JavaScript gives it. */
+static void check_numbers(void) {
+    static const char *const texts[] = {
+        "0.1",   "-12.5", "0.000001", "1e-7",    "1.5e-7", "0.30000000000000004", "0.00001234567",
+        "1e+21", "1e+23", "1e-300",   "-1.25e+30", "123456789012345680000", "1000000000000000",
+        "1234567890.5",   "0.3333333333333333",  "1.7976931348623157e+308"};
+    for (size_t i = 0; i < 20000; i++) {
+        cJSON number = {.type = cJSON_Number};
+        char text[64];
+        snprintf(text, sizeof text, "%u.%ue%d", below(1u << below(31)), below(1u << below(31)),
+                 below(4) ? (int)below(40) - 20 : (int)below(620) - 325);
+        number.valuedouble = strtod(i < COUNT(texts) ? texts[i] : text, NULL);
+        muster_buffer out = {0};
+        const muster_error *error = muster_encode(&out, &number, 1);
+        assert(!error && strtod(muster_terminated(&out), NULL) == number.valuedouble);
+        assert(i >= COUNT(texts) || !strcmp(out.data, texts[i]));
+        free(out.data);
+    }
+}
+
 int main(void) {
+    check_numbers();
     for (int i = 0; i < 400; i++) check_framing(i & 1, i & 2);
     int accepted = 0;
     for (int i = 0; i < 20000; i++) {

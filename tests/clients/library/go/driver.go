@@ -124,6 +124,22 @@ var operations = map[string]func(a arguments) (any, error){
 		os.Exit(0)
 		return nil, nil
 	},
+	"publish-queued": func(a arguments) (any, error) {
+		events := a[0].([]any)
+		for at, event := range events {
+			pair := arguments(event.([]any))
+			if at == len(events)-1 && a[1] == "publish" {
+				return nil, client.Publish(ctx, pair.text(0), pair[1])
+			} else if err := client.PublishAsync(ctx, pair.text(0), pair[1]); err != nil {
+				return nil, err
+			}
+		}
+		if a[1] == "close" {
+			client.Close()
+			os.Exit(0)
+		}
+		return nil, client.Flush(ctx)
+	},
 	"close": func(arguments) (any, error) { client.Close(); return nil, nil },
 }
 
