@@ -1,37 +1,59 @@
 /**
- * A first deploy of 10,000 files to three members, and deploys that change one of them, beside
- * `rsync -a` to three directories.
+ * Deploys of 20,000 files with the installed command, beside `rsync -a` to one directory for each
+ * member, and beside a deploy without files.
  *
  * @module
  */
+import { deepStrictEqual } from "node:assert";
+import { dirname } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { connect } from "../../lib/mod.ts";
 import { Process } from "../../tests/support/line_process.ts";
 import { residentBytes } from "../../tests/support/resident_bytes.ts";
-import { median } from "./statistics.ts";
+import { withVersions } from "./against.ts";
+import type { BenchFlags } from "./flags.ts";
+import { buildCommand } from "./matrix/builds.ts";
+import { programPath } from "./peers.ts";
+import { medianSample } from "./statistics.ts";
+import { layOut } from "./table.ts";
 
 const MAIN = new URL("../../main.ts", import.meta.url).pathname;
-const FILES = 10_000;
-const FILE_BYTES = 20_000;
+const FILES = 20_000;
+const DIRECTORIES = 2_000;
+const FILE_BYTES = 10_000;
 const MEMBERS = ["ada", "bob", "cy"];
-/** The least that a daemon is watched on each member. It is subtracted from the times. */
+/** The least that a daemon is watched on each member. It is subtracted from a rollout's time. */
 const HEALTHY_MS = 1_000;
-/** Before each sample, so that each member has made its spare copy of the latest release. */
+/** Before each round, so that each member has made its spare copy of the latest release. */
 const PAUSE_MS = 15_000;
 
-/** What was measured. Times of repeated deploys are medians. */
-export interface DeployResult {
+/** The first deploy, which is made once. */
+export interface FirstDeploy {
   readonly firstMs: number;
-  /** The most that a member's resident memory grew during the first deploy. */
+  /** The most that a member's resident memory grew meanwhile. */
   readonly grownBytes: number;
   /** The slowest of one client's key writes meanwhile, one every 10 ms; infinite if one failed. */
   readonly slowestWriteMs: number;
-  readonly redeployMs: number;
-  /** One deploy that follows another at once, so that the members copy every file. */
+}
+
+/** The deploys of one round. rsync's times are NaN if it is not installed. */
+interface Redeploys {
+  readonly emptyMs: number;
+  readonly unchangedMs: number;
+  readonly changedMs: number;
+  /** What all members received during that deploy, for any purpose. */
+  readonly changedBytes: number;
+  /** With one file changed, directly after another deploy. */
   readonly backToBackMs: number;
-  /** The most that the three members received during a redeploy, for any purpose. */
-  readonly redeployBytes: number;
-  /** `null` if rsync is not installed. */
-  readonly rsyncMs: number | null;
+  readonly rsyncUnchangedMs: number;
+  readonly rsyncChangedMs: number;
+}
+
+/** The first deploy and the medians of the rounds, for one version on a number of members. */
+export interface DeployResult extends FirstDeploy, Redeploys {
+  readonly version: string;
+  readonly nodes: number;
+  readonly rsyncFirstMs: number;
 }
 
 /** A running node. */
@@ -41,67 +63,119 @@ export interface Member {
   readonly url: string;
 }
 
-/** Deploys once, then `rounds` times with one file changed. */
-export async function measureDeploy(rounds: number): Promise<DeployResult> {
+/** Measures each version on each number of members, one after the other. */
+export function measureDeploy({ rounds, against, matrix }: BenchFlags): Promise<DeployResult[]> {
+  return withVersions(against, async (trees) => {
+    const results: DeployResult[] = [];
+    for (const nodes of matrix.nodes) {
+      for (const tree of trees) {
+        const figures = await measureCluster(await buildCommand(tree), nodes, rounds);
+        results.push({ version: tree.label, nodes, ...figures });
+      }
+    }
+    return results;
+  });
+}
+
+async function measureCluster(
+  installed: readonly string[],
+  nodes: number,
+  rounds: number,
+): Promise<Omit<DeployResult, "version" | "nodes">> {
   await using stack = new AsyncDisposableStack();
   const top = Deno.makeTempDirSync({ prefix: "muster-deploy-" });
   stack.defer(() => removeTrees(top));
-  await writeApplication(`${top}/app`);
+  await writeApplication(top, "bench", FILES);
+  await writeApplication(top, "empty", 1);
+  const names = MEMBERS.slice(0, nodes);
   const members: Member[] = [];
-  for (const name of MEMBERS) members.push(await start(stack, top, name, members[0]?.address));
-  const address = members[0]?.address as string;
-  // Deno's own cache would move too, and the first deploy would download and compile everything.
-  const env = { XDG_CACHE_HOME: `${top}/cache`, DENO_DIR: await denoDirectory() };
-  const command = ["run", "-A", MAIN, "deploy", `${top}/app`, "--clusterip", address];
-  const deploy = async () =>
-    await timed(Deno.execPath(), command, env) - MEMBERS.length * HEALTHY_MS;
-  const rsync = async () => {
-    let total = 0;
-    for (const name of MEMBERS) {
-      total += await timed("rsync", ["-a", `${top}/app/`, `${top}/${name}-rsync`]);
-    }
-    return total;
-  };
-  const hasRsync = await rsync().then(() => true, () => false);
-  // The first deploy should not pay for writing out these copies.
-  await timed("sync", []);
-  const first = await underWrites(members, deploy);
-  const samples = { redeploy: [] as number[], rsync: [] as number[] };
-  const pause = () => new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
-  let redeployBytes = 0;
-  for (let round = 0; round < rounds; round++) {
-    await writeFile(`${top}/app`, round);
-    // Directly after a deploy, rsync would compete with the members' copying.
-    if (hasRsync) samples.rsync.push(await pause().then(rsync));
-    await pause();
-    const before = await receivedBytes(members);
-    samples.redeploy.push(await deploy());
-    redeployBytes = Math.max(redeployBytes, await receivedBytes(members) - before);
+  for (const name of names) {
+    members.push(await start(stack, top, name, members[0]?.address, installed));
   }
-  await writeFile(`${top}/app`, rounds);
-  const backToBackMs = await deploy();
-  return {
-    ...first,
-    redeployMs: median(samples.redeploy),
-    backToBackMs,
-    redeployBytes,
-    rsyncMs: hasRsync ? median(samples.rsync) : null,
+  // Deno's own cache would move too, and the first deploy would compile everything.
+  const env = { XDG_CACHE_HOME: `${top}/cache`, DENO_DIR: await denoDirectory() };
+  const [program = "", ...args] = [...installed, "deploy", "--clusterip", `${members[0]?.address}`];
+  const deploy = (app: string) => timed(program, [...args, `${top}/${app}`], env);
+  const rollOut = async (app: string) => {
+    const ms = await deploy(app) - nodes * HEALTHY_MS;
+    for (const name of names) checkRelease(top, name, app);
+    return ms;
   };
+  const rsync = async () => {
+    if (programPath("rsync") === undefined) return NaN;
+    let ms = 0;
+    for (const name of names) {
+      ms += await timed("rsync", ["-a", `${top}/bench/`, `${top}/${name}-rsync`]);
+    }
+    return ms;
+  };
+  // Neither rsync nor the deploy should pay for writing out earlier files.
+  await timed("sync", ["--file-system", top]);
+  const rsyncFirstMs = await rsync();
+  await timed("sync", ["--file-system", top]);
+  await rollOut("empty");
+  const first = await underWrites(members, () => rollOut("bench"));
+  const samples: Redeploys[] = [];
+  while (samples.length < rounds) {
+    console.error(`deploy: round ${samples.length + 1} of ${rounds}`);
+    await delay(PAUSE_MS);
+    await rsync();
+    const rsyncUnchangedMs = await rsync();
+    const unchangedMs = await deploy("bench");
+    await writeFile(`${top}/empty`, 0);
+    const emptyMs = await rollOut("empty");
+    await writeFile(`${top}/bench`, 0);
+    const rsyncChangedMs = await rsync();
+    const before = await receivedBytes(members);
+    const changedMs = await rollOut("bench");
+    const changedBytes = await receivedBytes(members) - before;
+    await writeFile(`${top}/bench`, 0);
+    const backToBackMs = await rollOut("bench");
+    const rsyncs = { rsyncUnchangedMs, rsyncChangedMs };
+    samples.push({ emptyMs, unchangedMs, changedMs, changedBytes, backToBackMs, ...rsyncs });
+  }
+  return { ...first, rsyncFirstMs, ...medianSample(samples) };
 }
 
-/** The results as text. */
-export function deployTable(result: DeployResult): string {
-  const seconds = (ms: number | null) => ms === null ? "-" : `${(ms / 1_000).toFixed(2)} s`;
-  return [
-    ["one machine, no TLS; times are without minHealthyMs"],
-    ["first deploy of 10,000 files (200 MB)", seconds(result.firstMs)],
-    ["  largest growth of a member", `${(result.grownBytes / 1e6).toFixed(0)} MB`],
-    ["  slowest key write", `${result.slowestWriteMs.toFixed(0)} ms`],
-    ["deploy with one file changed, when idle", seconds(result.redeployMs)],
-    ["  received by all three members", `${(result.redeployBytes / 1e6).toFixed(2)} MB`],
-    ["  directly after another deploy", seconds(result.backToBackMs)],
-    ["rsync -a to three directories", seconds(result.rsyncMs)],
-  ].map(([name = "", value = ""]) => name.padEnd(40) + value.padStart(10)).join("\n");
+/** One table for each result. */
+export function deployTable(results: readonly DeployResult[]): string {
+  const seconds = (ms: number) => Number.isNaN(ms) ? "-" : (ms / 1_000).toFixed(2);
+  return results.map((result) => {
+    const { version, nodes, emptyMs, grownBytes, slowestWriteMs, changedBytes } = result;
+    const row = (name: string, ms: number, rsyncMs: number) => [
+      name,
+      seconds(ms),
+      seconds(ms - emptyMs),
+      ...Number.isNaN(rsyncMs) ? ["-", "-"] : [seconds(rsyncMs), (ms / rsyncMs).toFixed(1)],
+    ];
+    return [
+      `${version} on ${nodes} of one machine's nodes, no TLS; times are without minHealthyMs`,
+      layOut([
+        ["20,000 files, 200 MB", "s", "over empty", "rsync s", "× rsync"],
+        row("first deploy", result.firstMs, result.rsyncFirstMs),
+        row("unchanged", result.unchangedMs, result.rsyncUnchangedMs),
+        row("one changed", result.changedMs, result.rsyncChangedMs),
+        row("the same, directly after", result.backToBackMs, result.rsyncChangedMs),
+        row("empty deploy", emptyMs, NaN),
+      ]),
+      `In the first deploy, a member grew by up to ${(grownBytes / 1e6).toFixed(0)} MB, and the ` +
+      `slowest key write took ${slowestWriteMs.toFixed(0)} ms.`,
+      `With one file changed, the members received ${(changedBytes / 1e6).toFixed(2)} MB.`,
+    ].join("\n");
+  }).join("\n\n");
+}
+
+/** Throws unless a member's newest release has the file that each round changes. */
+function checkRelease(top: string, member: string, app: string): void {
+  const releases = `${top}/${member}/apps/${app}/releases`;
+  const newest = Array.from(Deno.readDirSync(releases), ({ name }) => name)
+    .filter((name) => /^\d+-/.test(name)).sort((a, b) => parseInt(b) - parseInt(a))[0];
+  const read = (directory: string) => Deno.readFileSync(pathOf(directory, 0));
+  deepStrictEqual(
+    read(`${releases}/${newest}`),
+    read(`${top}/${app}`),
+    `${member} has an old file`,
+  );
 }
 
 async function denoDirectory(): Promise<string> {
@@ -122,16 +196,22 @@ async function removeTrees(top: string): Promise<void> {
   await Deno.remove(top);
 }
 
-async function writeApplication(directory: string): Promise<void> {
-  for (let at = 0; at < 100; at++) Deno.mkdirSync(`${directory}/${at}`, { recursive: true });
-  for (let at = 0; at < FILES; at++) await writeFile(directory, at);
-  const programs = { idle: { command: ["cat"], protocol: "none", minHealthyMs: HEALTHY_MS } };
-  Deno.writeTextFileSync(`${directory}/services.json`, JSON.stringify({ name: "bench", programs }));
+async function writeApplication(top: string, name: string, files: number): Promise<void> {
+  const directory = `${top}/${name}`;
+  for (let at = 0; at < files; at++) {
+    if (at < DIRECTORIES) Deno.mkdirSync(dirname(pathOf(directory, at)), { recursive: true });
+    await writeFile(directory, at);
+  }
+  const programs = { [name]: { command: ["cat"], protocol: "none", minHealthyMs: HEALTHY_MS } };
+  Deno.writeTextFileSync(`${directory}/services.json`, JSON.stringify({ name, programs }));
 }
 
 function writeFile(directory: string, at: number): Promise<void> {
-  const bytes = crypto.getRandomValues(new Uint8Array(FILE_BYTES));
-  return Deno.writeFile(`${directory}/${at % 100}/${at}.bin`, bytes);
+  return Deno.writeFile(pathOf(directory, at), crypto.getRandomValues(new Uint8Array(FILE_BYTES)));
+}
+
+function pathOf(directory: string, at: number): string {
+  return `${directory}/${at % DIRECTORIES}/${at}.bin`;
 }
 
 /** Starts a node that accepts deploys, with its data in `top`. */
@@ -168,7 +248,7 @@ export async function start(
 export async function underWrites(
   members: readonly Member[],
   deploy: () => Promise<number>,
-): Promise<Pick<DeployResult, "firstMs" | "grownBytes" | "slowestWriteMs">> {
+): Promise<FirstDeploy> {
   await using client = await connect({ clusterip: members.map(({ address }) => address) });
   const sizes = () => Promise.all(members.map(async ({ pid }) => await residentBytes(pid) ?? 0));
   for (let at = 0; at < 100; at++) await client.kv.put("bench", at);

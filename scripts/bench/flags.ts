@@ -5,6 +5,8 @@ import { INTERFACES, OPERATIONS, type Selection, type Size, SIZES } from "./matr
 export const SECTIONS = [
   ...[
     "matrix",
+    "commands",
+    "deploy",
     "calls",
     "workers",
     "programs",
@@ -25,7 +27,6 @@ export const SECTIONS = [
     "postgres",
     "pgbench",
     "restores",
-    "deploy",
     "exec",
     "isolation",
     "images",
@@ -53,7 +54,7 @@ export const COMPARED_SECTIONS = [
 ] as const;
 
 /** These take `--against` too, if `--only` names them, and keep their peers. */
-const VERSIONED_SECTIONS: readonly Section[] = ["matrix"];
+const VERSIONED_SECTIONS: readonly Section[] = ["matrix", "commands", "deploy"];
 
 /** One of them. */
 export type ComparedSection = typeof COMPARED_SECTIONS[number];
@@ -86,6 +87,8 @@ Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--
        deno task bench --against REV [FLAGS]
 
   matrix   each operation through each interface at four sizes, against etcd, NATS and BullMQ
+  commands kv get and kv list of 50,000 keys, as installed, against etcdctl (needs unshare)
+  deploy   20,000 files, then unchanged and with one changed, against rsync and an empty deploy
   calls    calls between two processes, against the faster of two minimal TCP echo servers
   workers  calls through one worker in Python, Node and Go, against the same program on a bare pipe
   programs the cost of supervised programs and their restart time, against supervisord
@@ -106,7 +109,6 @@ Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--
   postgres failovers and pgbench of muster postgres, against Patroni on etcd behind HAProxy (needs root)
   pgbench  the same without the failovers
   restores a restore of 1 GB, against one by hand; the cost of the WAL archive (needs root, 12 minutes)
-  deploy   10,000 files to three members, then one changed, against rsync if it is installed
   exec     muster exec of a command that does nothing, against muster members
   isolation  a worker's start, a call and a proxied request with --isolate, against a node without it
   images   a release, a start and requests, against a plain program and Podman (needs root and wrk)
@@ -134,7 +136,7 @@ The matrix needs Linux and Node.js, and for its peers npm and unshare. Each list
   --operations LIST  of ${OPERATIONS.join(", ")}
   --interfaces LIST  of ${INTERFACES.join(", ")}
   --sizes LIST       of ${Object.keys(SIZES).join(", ")}
-  --nodes LIST       1 for one node, 3 for three secured nodes
+  --nodes LIST       1 for one node, 3 for three secured nodes; deploy takes it too, unsecured
   --targets          only the cells that have a speed target
   --without-peers    only Muster`;
 

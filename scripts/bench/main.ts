@@ -10,6 +10,7 @@ import { backupsTable, measureBackups } from "./backups.ts";
 import { bundleTable, measureBundle } from "./bundle.ts";
 import { busyHostTable, measureBusyHost } from "./busy_host.ts";
 import { type CallResult, measureCalls, measureSecured } from "./calls.ts";
+import { commandTable, measureCommands } from "./commands.ts";
 import { deployTable, measureDeploy } from "./deploy.ts";
 import { logsTable, measureLogs } from "./logs.ts";
 import { devTable, measureDev } from "./dev.ts";
@@ -62,6 +63,10 @@ async function measure(flags: BenchFlags): Promise<void> {
     report("matrix", rows, matrixTable);
     if (hasFailure(rows)) Deno.exitCode = 1;
   }
+  if (flags.sections.has("commands")) {
+    report("commands", await measureCommands(flags), commandTable);
+  }
+  if (flags.sections.has("deploy")) report("deploy", await measureDeploy(flags), deployTable);
   if (against === undefined) await measureBesideOthers(flags, report);
   else {
     for (const section of COMPARED_SECTIONS.filter((name) => flags.sections.has(name))) {
@@ -114,7 +119,6 @@ async function measureBesideOthers(flags: BenchFlags, report: Report): Promise<v
     report("postgres", await measurePostgres(flags), postgresTable);
   }
   if (sections.has("restores")) report("restores", await measureRestores(), restoresTable);
-  if (sections.has("deploy")) report("deploy", await measureDeploy(rounds), deployTable);
   if (sections.has("exec")) report("exec", await measureExec(rounds), execTable);
   if (sections.has("isolation")) report("isolation", await measureIsolation(flags), isolationTable);
   if (sections.has("images")) report("images", await measureImages(flags), imagesTable);

@@ -51,7 +51,12 @@ export async function build(tree: Tree, interfaces: readonly Interface[]): Promi
     const missing = tools.find((tool) => !isInstalled(tool));
     drivers[name] = missing === undefined ? await make() : { missing };
   }
-  return { command: JSON.parse(await Deno.readTextFile(`${bundle}/command.json`)), drivers };
+  return { command: commandIn(bundle), drivers };
+}
+
+/** Builds a tree's `muster` command, and returns its command line. */
+export async function buildCommand(tree: Tree): Promise<string[]> {
+  return commandIn(await buildBundle(tree));
 }
 
 /** Installs the peers' clients, and returns the command line of their driver. */
@@ -61,6 +66,10 @@ export async function buildPeerDriver(): Promise<string[]> {
     await outputOf([...NPM_INSTALL, ...PEER_CLIENTS], directory);
   });
   return ["node", `${DRIVERS}/driver.mjs`, "peers", project];
+}
+
+function commandIn(bundle: string): string[] {
+  return JSON.parse(Deno.readTextFileSync(`${bundle}/command.json`));
 }
 
 function buildBundle({ root, label }: Tree): Promise<string> {
