@@ -1,6 +1,7 @@
 import {
   CALL_KEY_CHARACTERS,
   CALL_TIMEOUT_MAX_MS,
+  type CarriedPaths,
   checkOptions,
   checkSignal,
   ClusterError,
@@ -15,6 +16,7 @@ import {
   nestingFault,
   type NodeId,
   type OptionNames,
+  parsedJson,
   type Rights,
   type Sendable,
   type SqlSession,
@@ -40,6 +42,9 @@ export type ServiceHandler = (
   context: CallContext,
 ) => Json | void | Promise<Json | void>;
 
+/** Lets a message's whole body stay `EncodedJson`. */
+export const WHOLE_BODY: CarriedPaths = ["body"];
+
 /** Runs a handler of this library, which sees a call's body but not its `meta`. */
 export function runHandler(
   handler: ServiceHandler,
@@ -47,7 +52,7 @@ export function runHandler(
   context: CallContext & Pick<InternalCallOptions, "pipe" | "meta">,
 ): ReturnType<ServiceHandler> {
   if (needsMeta(context)) throw metaIgnored(context.service);
-  return resultOfHandler(handler(body, context), context);
+  return resultOfHandler(handler(parsedJson(body), context), context);
 }
 
 /**
@@ -243,6 +248,8 @@ export interface InternalCallOptions extends CallOptions {
   fate?: CallFate | undefined;
   /** Identifies a client or worker, whose calls must not overtake its handed-off ones. */
   caller?: object | undefined;
+  /** See `OutgoingRequest.carried`. */
+  carried?: CarriedPaths | undefined;
 }
 
 /** Middleware sees the internal options, and may pass them on. */
@@ -264,6 +271,7 @@ const CALL_OPTIONS: OptionNames<InternalCallOptions> = {
   rights: false,
   fate: false,
   caller: false,
+  carried: false,
 };
 const STREAM_OPTIONS: OptionNames<InternalCallOptions & StreamOptions> = {
   ...CALL_OPTIONS,

@@ -2,6 +2,7 @@ import {
   CALL_TIMEOUT_MAX_MS,
   CALL_TIMEOUT_MS,
   CALLS_WAITING,
+  type CarriedPaths,
   type Clock,
   ClusterError,
   type Json,
@@ -38,7 +39,7 @@ import {
 } from "./outgoing_call.ts";
 import { PendingCalls } from "./pending_calls.ts";
 import { QueuedCall } from "./queued_call.ts";
-import { Outbox, STREAM_TIMEOUT_MS } from "../streams/mod.ts";
+import { Outbox, type Pipe, STREAM_TIMEOUT_MS } from "../streams/mod.ts";
 import { errorMessage } from "../wire/mod.ts";
 import { Forward } from "./forward.ts";
 import { metaIgnored, needsMeta } from "./meta.ts";
@@ -139,6 +140,7 @@ export class ConnectionCalls implements MessageHandler {
         followed,
         forwardable,
         pipe,
+        carried: request.carried,
         deadline: parent?.waitsForHandler ? Infinity : deadline,
         resolve,
         reject,
@@ -205,6 +207,11 @@ export class ConnectionCalls implements MessageHandler {
     this.#ended(calls, call);
   }
 
+  /** Where a reply's large values may stay encoded: its call decides. */
+  carried({ id }: Message, connection: Connection): CarriedPaths | undefined {
+    return connection.slot(OutgoingCalls).sent.get(id as number)?.carried;
+  }
+
   /** Handles a `reply` or `error`. One for a call that is no longer pending is dropped. */
   receive(connection: Connection, message: Message): void {
     const calls = connection.slot(OutgoingCalls);
@@ -221,8 +228,12 @@ export class ConnectionCalls implements MessageHandler {
 
   /** Takes a `chunk` or an `input-credit` for one of our streams. */
   receiveStream(connection: Connection, message: Message): void {
-    const call = connection.slot(OutgoingCalls).sent.get(message["id"] as number);
-    call?.pipe?.receive(message, connection.peer.node !== undefined);
+    this.pipeOf(connection, message)?.receive(message, connection.peer.node !== undefined);
+  }
+
+  /** The stream of ours that a message belongs to. */
+  pipeOf(connection: Connection, { id }: Message): Pipe | undefined {
+    return connection.slot(OutgoingCalls).sent.get(id as number)?.pipe;
   }
 
   async #forwarded(connection: Connection, call: OutgoingCall, message: Message): Promise<Json> {

@@ -73,6 +73,8 @@ export interface QueueingOptions {
    * Local calls then skip their own copy. Default: false.
    */
   readonly isCopying?: boolean | undefined;
+  /** Whether the handler passes bodies on to another process, unread. Default: false. */
+  readonly isRelaying?: boolean | undefined;
 }
 
 /** Throws a `TypeError` if a hook is not a function. */

@@ -2,6 +2,7 @@ import {
   CALL_TIMEOUT_MAX_MS,
   type Clock,
   ClusterError,
+  encodeJson,
   type Json,
   type Millis,
   onAbort,
@@ -118,7 +119,7 @@ export class Handoffs {
     const { handoff, ...meta } = options.meta ?? {};
     const hasReply = handoff !== "no-reply";
     const isForward = meta["forwards"] !== undefined;
-    const characters = JSON.stringify([body, meta]).length;
+    const characters = encodeJson([body, meta]).length;
     const backlog = this.#backlogs.get(service) ?? emptyBacklog();
     if (!hasReply && (backlog.active >= QUEUED_CALLS || backlog.paused > 0)) {
       throw new ClusterError("OVERLOADED", `The queue of "${service}" is full`);

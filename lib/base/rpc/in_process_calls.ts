@@ -2,6 +2,7 @@ import {
   CALL_TIMEOUT_MS,
   type Clock,
   ClusterError,
+  EncodedJson,
   FRAME_BYTES,
   type Json,
   type Millis,
@@ -22,7 +23,7 @@ import {
   timedOut,
 } from "./outgoing_call.ts";
 import { ServedCall } from "./served_call.ts";
-import type { ServiceRegistry } from "./service_registry.ts";
+import { isSystemService, type ServiceRegistry } from "./service_registry.ts";
 import { failureOf } from "../wire/mod.ts";
 import { endHere, IncomingCall } from "./incoming_call.ts";
 import { Forward } from "./forward.ts";
@@ -81,7 +82,8 @@ export class InProcessCalls implements Swept {
     const call = new LocalCall(request, this.#clock);
     try {
       if (signal?.aborted) throw cancelled(service, signal, false);
-      const pass = this.#registry.isCopying(service) ? shared : travelled;
+      const copy = isSystemService(service) ? travelled : relayed;
+      const pass = this.#registry.isCopying(service) ? shared : copy;
       checkBody("The body for", service, request.body);
       const body = pass("The body for", service, request.body);
       const { chooser } = this.#registry;
@@ -93,6 +95,7 @@ export class InProcessCalls implements Swept {
       context.client = request.inbox;
       context.meta = request.meta;
       context.pipe = request.pipe;
+      context.carried = request.carried;
       context.tx = request.tx ?? undefined;
       call.context = context;
       if (signal !== undefined) this.#onAbort(call, context, signal);
@@ -182,6 +185,12 @@ type Pass = (what: string, service: string, body: unknown) => Json;
 /** Does not copy, for a handler with `isCopying`. */
 function shared(_what: string, _service: string, body: unknown): Json {
   return (body ?? null) as Json;
+}
+
+/** Like `travelled`, but shares a carried body, which is immutable. */
+function relayed(what: string, service: string, body: unknown): Json {
+  const isShared = body instanceof EncodedJson && body.bytes <= FRAME_BYTES;
+  return (isShared ? shared : travelled)(what, service, body);
 }
 
 /** Copies a body through JSON, with the size limit that a connection would apply. */

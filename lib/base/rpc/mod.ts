@@ -12,6 +12,9 @@
  * A response is a `reply`, or a typed `error` that always fits a frame. A caller that gives up
  * sends `cancel`; the call counts against its connection's limits until the handler ends.
  *
+ * A node that only passes a call on leaves a large body as `EncodedJson`, and likewise the reply if
+ * the call says so in `carried`. Both are parsed before middleware or a handler sees them.
+ *
  * The serving node sets `started: false` on an error if the handler never ran. A call that was sent
  * but not answered fails with `outcome: "unknown"` in its details. A leaving node refuses new calls
  * and drains those in flight, proxied ones included.
@@ -65,6 +68,7 @@ export {
   type StreamOptions,
   SUBSCRIBE_SERVICE,
   unsendable,
+  WHOLE_BODY,
 } from "./call_context.ts";
 export * from "./call_tracer.ts";
 export * from "./draining_calls.ts";

@@ -1,5 +1,6 @@
 import {
   CALL_TIMEOUT_MS,
+  type CarriedPaths,
   ClusterError,
   type Json,
   type JsonObject,
@@ -49,6 +50,8 @@ export interface OutgoingCall extends PendingCall {
   readonly forwardable?: OutgoingRequest | undefined;
   /** Present if it is a stream. */
   readonly pipe?: Pipe | undefined;
+  /** See {@linkcode OutgoingRequest.carried}. */
+  readonly carried?: CarriedPaths | undefined;
   /** Completes the call with a reply. */
   resolve(body: Json): void;
   /** Fails the call. */
@@ -115,6 +118,8 @@ export interface OutgoingRequest {
   signal?: AbortSignal | undefined;
   /** Updated before the call's promise is rejected. */
   fate?: CallFate | undefined;
+  /** Where the reply may have `EncodedJson`, such as `body`. Default: nowhere. */
+  carried?: CarriedPaths | undefined;
   /** Observes the outcome, and may retry a failure. */
   follower?: CallFollower | undefined;
 }

@@ -1,5 +1,7 @@
 import {
   ClusterError,
+  EncodedJson,
+  encodeJson,
   FRAME_BYTES,
   type Link,
   LINK_QUEUE_BYTES,
@@ -23,7 +25,7 @@ export interface ReplyBudget {
 export class ReplyQueue {
   readonly #link: Link;
   /** Serialized, because a handler may change an object after it has returned it. */
-  readonly #waiting: { text: string; budget: ReplyBudget }[] = [];
+  readonly #waiting: { text: string; carried: Message | undefined; budget: ReplyBudget }[] = [];
   #isPaused = false;
 
   /** Starts empty. */
@@ -43,7 +45,7 @@ export class ReplyQueue {
    */
   send(message: Message, budget: ReplyBudget): void {
     if (!this.#mustWait) return this.#write(message);
-    const text = JSON.stringify(message);
+    const text = encodeJson(message);
     // The link refuses it with the usual error.
     if (text.length * 3 > FRAME_BYTES && utf8Bytes(text) > FRAME_BYTES) return this.#write(message);
     if (text.length > budget.characters && message.type !== "error") {
@@ -54,7 +56,8 @@ export class ReplyQueue {
       );
     }
     budget.characters -= text.length;
-    this.#waiting.push({ text, budget });
+    const carried = message["body"] instanceof EncodedJson ? message : undefined;
+    this.#waiting.push({ text, carried, budget });
   }
 
   /** Discards what waits, once the connection has closed. */
@@ -80,7 +83,7 @@ export class ReplyQueue {
       const next = this.#waiting.shift();
       if (next === undefined) return this.#link.resume();
       next.budget.characters += next.text.length;
-      this.#write(JSON.parse(next.text), next.text);
+      this.#write(next.carried ?? JSON.parse(next.text), next.text);
     }
   }
 }

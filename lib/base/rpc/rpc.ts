@@ -1,4 +1,5 @@
 import {
+  type CarriedPaths,
   type ClusterError,
   type JsonObject,
   type LinkFailure,
@@ -9,6 +10,7 @@ import {
   type Ports,
 } from "../core/mod.ts";
 import { type Connection, type Messages, oneHandler, type PeerPool } from "../transport/mod.ts";
+import { WHOLE_BODY } from "./call_context.ts";
 import { DrainingCalls } from "./draining_calls.ts";
 import { ConnectionCalls } from "./connection_calls.ts";
 import { Handoffs, type WarningSink } from "./handoffs.ts";
@@ -17,7 +19,7 @@ import { relayServices } from "./relay.ts";
 import { RpcClient } from "./rpc_client.ts";
 import { RpcServer } from "./rpc_server.ts";
 import { type OfferingNode, ServiceRegistry, type SystemServices } from "./service_registry.ts";
-import { CALLER_MESSAGES, HANDLER_MESSAGES } from "../streams/mod.ts";
+import { CALLER_MESSAGES, HANDLER_MESSAGES, type Pipe } from "../streams/mod.ts";
 import type { RpcHooks, ServiceAccess } from "./hooks.ts";
 
 /** What `Rpc` needs from its node. */
@@ -64,7 +66,7 @@ export class Rpc {
     this.#inProcess = new InProcessCalls(clock, id, this.registry, this.#draining, followForward);
     this.client = new RpcClient(id, clock, peers, this.calls, this.#inProcess);
     this.services = {
-      echo: { from: "anyone", needs: () => NO_NEEDS, serve: (body) => body },
+      echo: { from: "anyone", needs: () => NO_NEEDS, carried: WHOLE_BODY, serve: (body) => body },
       ...relayServices(id, clock, this.registry, this.client),
     };
     this.messages = {
@@ -80,11 +82,13 @@ export class Rpc {
       ...oneHandler(CALLER_MESSAGES, {
         from: "anyone",
         needs: NO_NEEDS,
+        carried: (head, from) => carriedBy(this.server.pipeOf(from, head)),
         receive: (from, message) => this.server.receiveStream(from, message),
       }),
       ...oneHandler(HANDLER_MESSAGES, {
         from: "anyone",
         needs: NO_NEEDS,
+        carried: (head, from) => carriedBy(this.calls.pipeOf(from, head)),
         receive: (from, message) => this.calls.receiveStream(from, message),
       }),
     };
@@ -160,4 +164,9 @@ export class Rpc {
     this.#inProcess.stop();
     this.registry.stop();
   }
+}
+
+/** Chunks stay encoded unless this process reads them. */
+function carriedBy(pipe: Pipe | undefined): CarriedPaths | undefined {
+  return pipe?.isRelayed ? WHOLE_BODY : undefined;
 }

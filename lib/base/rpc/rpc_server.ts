@@ -38,8 +38,10 @@ import {
   type CallFate,
   checkBody,
   type ClientCallOptions,
+  isClusterService,
   longestTimeoutMs,
   type ServiceHandler,
+  WHOLE_BODY,
 } from "./call_context.ts";
 import { sendableReply } from "./results.ts";
 import { ownInbox, trustedInbox } from "./inbox.ts";
@@ -180,6 +182,7 @@ export class RpcServer implements MessageHandler {
     context.tx = tx as string | undefined;
     context.client = inboxOf(connection, message);
     context.meta = metaOf(message);
+    if (!isClusterService(service)) context.carried = WHOLE_BODY;
     call.context = context;
     let result: ReturnType<ServiceHandler>;
     try {
@@ -228,8 +231,12 @@ export class RpcServer implements MessageHandler {
 
   /** Takes an `input`, an `end` or a `credit` for a stream that is being served. */
   receiveStream(connection: Connection, message: Message): void {
-    const context = connection.slot(IncomingCalls).waitedFor.get(message["id"] as number);
-    context?.pipe?.receive(message, connection.peer.role === "member");
+    this.pipeOf(connection, message)?.receive(message, connection.peer.role === "member");
+  }
+
+  /** The served stream that a message belongs to. */
+  pipeOf(connection: Connection, { id }: Message): Pipe | undefined {
+    return connection.slot(IncomingCalls).waitedFor.get(id as number)?.pipe;
   }
 
   #serve(

@@ -1,5 +1,6 @@
 import {
   type Address,
+  type CarriedPaths,
   checkNoOptions,
   checkOptions,
   ClusterError,
@@ -39,6 +40,8 @@ export interface ServiceChooser {
     fate: CallFate,
     options: ClientCallOptions,
   ): ReturnType<ServiceHandler>;
+  /** Whether routing a call of that service may look inside its body. */
+  readsBody?(service: string): boolean;
   /** Makes a nested call for a handler: see `CallContext.call`. */
   callWithin(
     context: CallContext,
@@ -76,6 +79,8 @@ export class ServedCall implements CallContext {
   readonly #chooser: Pick<ServiceChooser, "callWithin"> | undefined;
   /** Called when the caller stops waiting. A single listener, cheaper than `signal`. */
   onAbandoned: ((reason: ClusterError) => void) | undefined;
+  /** Where its reply may have `EncodedJson`, because the caller only passes that on. */
+  carried: CarriedPaths | undefined;
   /** Present if the call is a stream. */
   pipe: Pipe | undefined;
   /** The token of the transaction that it is in. */

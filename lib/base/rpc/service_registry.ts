@@ -6,6 +6,7 @@ import {
   isNonEmptyString,
   type Json,
   type Need,
+  parsedJson,
   SERVICE_NAME_CHARACTERS,
   SERVICES_PER_NODE,
   setNewest,
@@ -19,6 +20,7 @@ import {
   isClusterService,
   runHandler,
   type ServiceHandler,
+  WHOLE_BODY,
 } from "./call_context.ts";
 import type { CallTracer } from "./call_tracer.ts";
 import type {
@@ -366,9 +368,16 @@ export class ServiceRegistry {
     return needsOfCall(system, body);
   }
 
-  /** See {@linkcode SystemService.carried}. */
+  /**
+   * Where a call's large values may stay encoded. A body that this node will read is left to the
+   * connection, which parses it within its time budget.
+   */
   carriedBy(service: string): CarriedPaths | undefined {
-    return this.#system.get(service)?.carried;
+    if (isSystemService(service)) return this.#system.get(service)?.carried;
+    const offered = this.#offered.get(service);
+    const isRead = offered !== undefined &&
+      (offered.isRelaying !== true || this.#isWrapped(offered));
+    return isRead || this.chooser?.readsBody?.(service) ? undefined : WHOLE_BODY;
   }
 
   /** Who may call a service. `voter` is enforced only in a secured cluster. */
@@ -416,8 +425,9 @@ export class ServiceRegistry {
     fate: CallFate,
   ): Promise<Json> {
     fate.counts = offered.counts;
+    context.carried = undefined;
     let isPassedOn = false;
-    return this.middleware.handle(given, context, (body) => {
+    return this.middleware.handle(parsedJson(given), context, (body) => {
       const run = async (): Promise<Json> => {
         // Its caller may have been told that it never started.
         if (context.isAbandoned) throw context.signal.reason;

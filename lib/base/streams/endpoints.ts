@@ -1,4 +1,4 @@
-import { ClusterError, type Json, type Millis, type Timer } from "../core/mod.ts";
+import { ClusterError, type Json, type Millis, parsedJson, type Timer } from "../core/mod.ts";
 import { type Chunk, chunkOf, type ChunkSink, detached, type Flow } from "./flow.ts";
 import { CREDIT_STEP_BYTES, WAITING_SENDS, WIDE_WINDOW_BYTES, WIDE_WINDOW_MS } from "./limits.ts";
 import type { Pipe } from "./pipe.ts";
@@ -59,7 +59,7 @@ export class ChunkReader implements ChunkSink, AsyncIterableIterator<Json> {
     const { body, bytes } = this.#ready.pop() as Chunk;
     this.#consumed += bytes;
     if (this.#consumed - this.#flow.consumed >= CREDIT_STEP_BYTES) this.#credit();
-    return { done: false, value: body };
+    return { done: false, value: parsedJson(body) };
   }
 
   /** It is its own iterator. */

@@ -1,5 +1,7 @@
 import {
   ClusterError,
+  EncodedJson,
+  encodeJson,
   isInteger,
   type Json,
   jsonFault,
@@ -38,11 +40,18 @@ export interface ChunkSink {
  */
 export function chunkOf(value: unknown): Chunk & { readonly text: string } {
   const text = encode(value);
-  const { read, written } = ENCODER.encodeInto(text, SCRATCH);
-  const bytes = Math.max(MIN_CHUNK_BYTES, read === text.length ? written : utf8Bytes(text));
+  const bytes = Math.max(
+    MIN_CHUNK_BYTES,
+    value instanceof EncodedJson ? value.bytes : sizeOf(text),
+  );
   if (bytes <= CHUNK_BYTES) return { body: (value ?? null) as Json, bytes, text };
   const reason = `A chunk of ${bytes} bytes is over the limit of ${CHUNK_BYTES} bytes: split it`;
   throw new ClusterError("TOO_LARGE", reason, { details: { bytes, limit: CHUNK_BYTES } });
+}
+
+function sizeOf(text: string): number {
+  const { read, written } = ENCODER.encodeInto(text, SCRATCH);
+  return read === text.length ? written : utf8Bytes(text);
 }
 
 function encode(value: unknown): string {
@@ -50,7 +59,7 @@ function encode(value: unknown): string {
   try {
     if (ArrayBuffer.isView(value)) throw new TypeError("encode binary data, such as in base64");
     fault = jsonFault(value, MESSAGE_DEPTH - 1);
-    if (fault === undefined) return JSON.stringify(value) ?? "null";
+    if (fault === undefined) return encodeJson(value);
   } catch (cause) {
     throw new ClusterError("BAD_REQUEST", `A chunk is not JSON: ${messageOf(cause)}`, { cause });
   }

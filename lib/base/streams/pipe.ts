@@ -75,6 +75,11 @@ export class Pipe {
     return this.output.chunks > 0 || this.input.isOpen;
   }
 
+  /** Whether both the caller and the handler are in other processes. */
+  get isRelayed(): boolean {
+    return this.#toCaller !== undefined && this.#toHandler !== undefined;
+  }
+
   /** The clock of its connection, if it has one that allows a wide window. */
   get laneClock(): Clock | undefined {
     return (this.#toCaller ?? this.#toHandler)?.clock;

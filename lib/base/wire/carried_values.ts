@@ -1,5 +1,6 @@
 import {
   CanonicalScan,
+  CARRIED_BYTES,
   type CarriedPaths,
   type Carrier,
   EncodedJson,
@@ -17,6 +18,7 @@ const NEWLINE = 0x0a;
 const LEADING_TYPE = /^\{"type":"([\w-]+)"/;
 /** A key that a path can name. Any other could pass for several steps of a path. */
 const PLAIN_KEY = /^"(\w+)":$/;
+const ENCODER = new TextEncoder();
 const PREFIX = new TextDecoder();
 
 type Parsed = Message | Message[];
@@ -52,6 +54,23 @@ export function* parseCarrying(
     if (!(error instanceof WireError)) throw error;
   }
   return yield* parseText(textOfPayload(payload, mode), mayBatch, checksNumbers);
+}
+
+/**
+ * Parses a worker's line in one step, if it is canonical and has values to carry. Otherwise the
+ * result is `undefined`, and the line must be parsed and checked as usual.
+ */
+export function carriedLine(line: string, carrier: Carrier): Message | undefined {
+  if (line.length <= CARRIED_BYTES || !line.startsWith("{")) return undefined;
+  try {
+    const steps = parseAroundCuts(ENCODER.encode(line), carrier, false);
+    let step = steps.next();
+    while (!step.done) step = steps.next();
+    return step.value as Message | undefined;
+  } catch (error) {
+    if (error instanceof WireError) return undefined;
+    throw error;
+  }
 }
 
 function* parseText(

@@ -4,6 +4,7 @@ import {
   isInteger,
   type Json,
   type Millis,
+  parsedJson,
   RequestYielder,
 } from "../../base/core/mod.ts";
 import {
@@ -112,6 +113,10 @@ export class ServiceCalls implements ServiceChooser {
     return balance === "least" && !streaks.isFailing(this.#node.id) ? slots : 0;
   }
 
+  readsBody(service: string): boolean {
+    return this.#routes.readsBody(service);
+  }
+
   /** See `Node.call`. */
   call(service: string, body: Json = null, options: CallOptions = NO_OPTIONS): Promise<Json> {
     const { tracer } = this.#rpc.registry;
@@ -130,6 +135,8 @@ export class ServiceCalls implements ServiceChooser {
     if (middleware.isEmpty || isClusterService(service)) {
       return this.#call(service, body, options, traceparent);
     }
+    body = parsedJson(body);
+    if (options.carried !== undefined) options = { ...options, carried: undefined };
     const attempt = (next: CallRequest, given: InternalCallOptions = next.options) =>
       this.#call(next.service, next.body, given, given.traceparent || traceparent);
     const { fate } = options;
@@ -196,7 +203,7 @@ export class ServiceCalls implements ServiceChooser {
   ): Promise<Json> {
     const { tx, node = this.#fallback(service, tx), timeoutMs, signal, key, idempotent, trace } =
       options;
-    const { pipe, forwards, principal, rights, meta } = options;
+    const { pipe, forwards, principal, rights, meta, carried } = options;
     // After a forward, a refusal must not hide that a handler has run.
     const fate = options.fate?.isUnstarted === true ? options.fate : undefined;
     const tracestate = tracestateOf(options.traceparent, options.tracestate);
@@ -223,6 +230,7 @@ export class ServiceCalls implements ServiceChooser {
         principal,
         rights,
         tx,
+        carried,
       };
       return this.#sender.sendTo(member, timed);
     }
@@ -249,6 +257,7 @@ export class ServiceCalls implements ServiceChooser {
       principal,
       rights,
       tx,
+      carried,
     };
     return member === undefined
       ? this.#called.whenOffered(called, request)
@@ -357,6 +366,7 @@ export class ServiceCalls implements ServiceChooser {
         fate,
         pipe,
         tx,
+        carried: context.carried,
       });
       if (member !== this.#node.id) {
         return this.#pass(context, () => this.#sender.passOn(member, named()));
@@ -380,6 +390,7 @@ export class ServiceCalls implements ServiceChooser {
       fate,
       pipe,
       tx,
+      carried: context.carried,
       follower: member === undefined ? undefined : called.at(member),
     });
     if (member === undefined) {
@@ -410,8 +421,17 @@ export class ServiceCalls implements ServiceChooser {
       }
     }
     const inherited = { signal, trace, traceparent, tracestate, principal, inbox: context.client };
-    const caller = context.connection;
-    const options = { ...inherited, caller, key, idempotent, meta, fate, ...node && { node } };
+    const { connection: caller, carried } = context;
+    const options = {
+      ...inherited,
+      caller,
+      carried,
+      key,
+      idempotent,
+      meta,
+      fate,
+      ...node && { node },
+    };
     return this.#call(service, body, options, traceparent);
   }
 

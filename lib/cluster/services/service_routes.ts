@@ -45,6 +45,11 @@ export class ServiceRoutes {
       this.#unread?.has(service) === true;
   }
 
+  /** Whether a service's route chooses by a value in the body. */
+  readsBody(service: string): boolean {
+    return this.#routes.get(service)?.readsBody === true;
+  }
+
   /** The service that gets a call. Throws `NOT_READY` if an unread route may decide that. */
   variantFor(
     service: string,

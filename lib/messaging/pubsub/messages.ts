@@ -105,7 +105,7 @@ export const INTEREST: SingleService<InterestUpdate, InterestUpdate | boolean> =
 /** Carries events between members. */
 export const DELIVER: SingleService<EventDelivery, Receipt> = singleService(
   "muster.events-deliver",
-  { from: "member" },
+  { from: "member", carried: ["body.events[].bodies[]"] },
   { request: expect("a delivery of events", isDelivery), reply: reply() },
 );
 

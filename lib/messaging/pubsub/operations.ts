@@ -92,7 +92,7 @@ export const EVENT_OPERATIONS: {
 /** The system service that publishes a client's events. */
 export const PUBLISH: SingleService<PublishRequest, Json> = singleService(
   PUBLISH_SERVICE,
-  { from: "anyone" },
+  { from: "anyone", carried: ["body.events[].body", "body.events[].bodies[]"] },
   EVENT_OPERATIONS.publish,
 );
 

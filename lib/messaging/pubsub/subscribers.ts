@@ -1,4 +1,11 @@
-import { ClusterError, onAbort, RateLimit, Signal, utf8Bytes } from "../../base/core/mod.ts";
+import {
+  ClusterError,
+  encodeJson,
+  onAbort,
+  RateLimit,
+  Signal,
+  utf8Bytes,
+} from "../../base/core/mod.ts";
 import type { NodeContext } from "../../base/part/mod.ts";
 import {
   Backlog,
@@ -213,6 +220,6 @@ export class Subscribers {
 }
 
 function encoded(runs: readonly EventRun[]): Batch {
-  const text = JSON.stringify(runs);
+  const text = encodeJson(runs);
   return new Batch(text, countOf(runs), text.length);
 }

@@ -108,6 +108,11 @@ export function copyJson<T>(value: T): T {
   return JSON.parse(text, (_key, each) => each === MARKER ? carried[next++] : each);
 }
 
+/** Like {@linkcode plainJson}, for a value that is carried as a whole or not at all. */
+export function parsedJson<T>(value: T | EncodedJson): T {
+  return value instanceof EncodedJson ? value.parse<T>() : value;
+}
+
 /**
  * A JSON value with each `EncodedJson` in it parsed, for code that looks inside. Its argument is
  * not changed, and is returned if it has none.

@@ -1,5 +1,6 @@
 import type { Need } from "../access.ts";
 import type { Json } from "../json/json.ts";
+import type { CarriedPaths } from "../ports/ports.ts";
 import { needsOfOperation, type Operation, requestsOf } from "./operation.ts";
 import { type Shape, tagged, type TypeOf } from "./shapes.ts";
 
@@ -16,6 +17,8 @@ export interface Callers {
    * - `direct-or-self`: this member's own calls need none.
    */
   readonly token?: "direct" | "direct-or-relayed" | "direct-or-self";
+  /** Where a request's large values may arrive as `EncodedJson`, such as `body.value`. */
+  readonly carried?: CarriedPaths;
 }
 
 /** Takes a request to a service, by whatever path the caller has, and returns the reply. */

@@ -3,6 +3,7 @@ import {
   isJsonObject,
   type Json,
   type JsonObject,
+  parsedJson,
   parsePointer,
   type Random,
   SERVICE_NAME_CHARACTERS,
@@ -40,13 +41,18 @@ export class Route {
     this.#fallback = fallback === undefined ? undefined : this.#variant('"else"', fallback);
   }
 
+  /** Whether it chooses by a value in the body. */
+  get readsBody(): boolean {
+    return this.#by !== undefined;
+  }
+
   /**
    * The service to call. A percentage is sticky by the routed value, or else by the call's key.
    *
    * @throws {ClusterError} `NO_ROUTE`.
    */
   choose(body: Json, key: string | undefined, random: Random): string {
-    const value = this.#by && valueAt(body, this.#by);
+    const value = this.#by && valueAt(parsedJson(body), this.#by);
     const position = this.#percent === 0 ? 0 : 100 * this.#fraction(value ?? key, random);
     const chosen = this.#rules.find(([holds]) => holds(value, position))?.[1] ?? this.#fallback;
     if (chosen !== undefined) return chosen;

@@ -96,6 +96,7 @@ export class OfferPool implements Swept {
         reserve: (context) => this.#inTurn(context, (offerer) => this.#reserve(offerer)),
       },
       isQueueing: true,
+      isRelaying: true,
       slots: () => [...this.#offerers].reduce((sum, { concurrency }) => sum + concurrency, 0),
       isFree: () => this.#free() !== undefined,
       load: () => {
@@ -214,6 +215,7 @@ export class OfferPool implements Swept {
         inbox: context.client,
         meta: context.meta,
         pipe,
+        carried: context.carried,
         tx: context.tx,
         branch: context.branch,
         branchTimeoutMs: context.branchTimeoutMs,

@@ -89,6 +89,7 @@ export interface Listener {
   advertises?(services: readonly string[], isAdded: boolean): void;
   /** It asks to be drained and stopped. */
   quits?(): void;
+  /** A large `body`, also that of a forward, may be `EncodedJson`. */
   answered(call: CallNumber, body: Json): void;
   failed(call: CallNumber, error: ClusterError): void;
   /** It rejected a call without a reply line, so its output may now be out of step. */

@@ -1,8 +1,10 @@
 import {
   type Capability,
+  type Carrier,
   type Clock,
   CLUSTER_VERSION,
   ClusterError,
+  encodeJson,
   isInteger,
   isJsonObject,
   isNonEmptyString,
@@ -28,8 +30,14 @@ import { envelopeOf } from "./envelope.ts";
 import { type Codec, type Listener, valueFaultIn, type WorkerCall } from "./codec.ts";
 import type { WorkerCalls } from "./worker_calls.ts";
 import { CALLER_MESSAGES, HANDLER_MESSAGES, type Pipe } from "../../../base/streams/mod.ts";
-import { checkServiceName, Forward, metaOf } from "../../../base/rpc/mod.ts";
-import { errorMessage, isNestedDeeper } from "../../../base/wire/mod.ts";
+import {
+  checkServiceName,
+  Forward,
+  isSystemService,
+  metaOf,
+  WHOLE_BODY,
+} from "../../../base/rpc/mod.ts";
+import { carriedLine, errorMessage, isNestedDeeper } from "../../../base/wire/mod.ts";
 
 /** The version of the protocol between a node and its workers. */
 const PROTOCOL = 1;
@@ -38,6 +46,15 @@ const LEVELS: ReadonlySet<unknown> = new Set(["debug", "info", "warning", "error
 
 /** How the libraries begin a message: if it agrees with what was parsed, no field was repeated. */
 const USUAL_BEGINNING = /^\{"type": ?"(\w+)", ?"id": ?(\d+)/;
+
+/** Leaves the bodies encoded that a node usually only passes on. */
+const CARRIER: Carrier = {
+  carries: (type) => ["reply", "call", "chunk", "input"].includes(type),
+  carried: ({ type, service }) =>
+    CARRIER.carries(type) && !(typeof service === "string" && isSystemService(service))
+      ? WHOLE_BODY
+      : undefined,
+};
 
 /** The fields of the `hello` that a worker gets when it starts. */
 export interface Greeting {
@@ -108,7 +125,7 @@ export class MessageCodec implements Codec {
     if (pipe === undefined) return;
     this.#pipes.set(call, pipe);
     pipe.onClose(() => this.#pipes.delete(call));
-    pipe.attachHandler(call, { send: (message) => this.#write(JSON.stringify(message)) });
+    pipe.attachHandler(call, { send: (message) => this.#write(encodeJson(message)) });
   }
 
   cancel(call: CallNumber, reason: "cancelled" | "timeout"): void {
@@ -143,19 +160,17 @@ export class MessageCodec implements Codec {
   }
 
   line(text: string, isMalformed = false): void {
-    const message = messageIn(text);
+    const carried = isMalformed ? undefined : carriedLine(text, CARRIER);
+    const message = carried ?? messageIn(text);
     if (message === undefined) return this.#unreadable(text, undefined);
     const { id, type } = message;
     const isAnswer = type === "reply" || type === "error";
     if (isAnswer && !isInteger(id)) return this.#unreadable(text, 'its "id" is not an integer');
-    if (this.#isMisaddressed(text, message)) {
+    if (carried === undefined && this.#isMisaddressed(text, message)) {
       return this.#unreadable(text, 'it repeats "type" or "id"');
     }
     if (isAnswer) this.#close(id as CallNumber);
-    const fault = valueFaultIn(text, isMalformed) ??
-      (isNestedDeeper(text, LINE_DEPTH)
-        ? `It is nested deeper than ${LINE_DEPTH} levels`
-        : undefined);
+    const fault = carried === undefined ? faultIn(text, isMalformed) : undefined;
     if (fault !== undefined && isAnswer) {
       const reason = `The worker's ${type} was refused: ${fault}`;
       return this.#listener.failed(id as CallNumber, new ClusterError("HANDLER_FAILED", reason));
@@ -374,6 +389,13 @@ export class MessageCodec implements Codec {
 /** A truncated string for display, or `null` if it is empty. */
 function textOf(text: string): string | null {
   return text === "" ? null : text.slice(0, ABOUT_CHARACTERS);
+}
+
+function faultIn(line: string, isMalformed: boolean): string | undefined {
+  return valueFaultIn(line, isMalformed) ??
+    (isNestedDeeper(line, LINE_DEPTH)
+      ? `It is nested deeper than ${LINE_DEPTH} levels`
+      : undefined);
 }
 
 function messageIn(line: string): JsonObject | undefined {

@@ -2,11 +2,13 @@ import {
   type Capability,
   type Clock,
   ClusterError,
+  EncodedJson,
   FRAME_BYTES,
   isInteger,
   type Json,
   type Millis,
   OUTCOME_UNKNOWN,
+  parsedJson,
   RenewedMap,
   Signal,
   USUAL_PRIORITY,
@@ -318,7 +320,7 @@ export class ProgramCalls {
     this.#unanswered.delete(call);
     if (unanswered.failure !== undefined) unanswered.reject(unanswered.failure);
     else if (answer instanceof ClusterError) unanswered.reject(answer);
-    else unanswered.resolve(answer);
+    else unanswered.resolve(unanswered.context.carried ? answer : parsedAnswer(answer));
   }
 
   /** Performs a `fail` effect. `program` is named in the hint to read its logs. */
@@ -380,6 +382,13 @@ function isPlain({ pipe, tx, meta, waitsForHandler }: ServedCall, body: string):
   return !pipe && !tx && !meta && !waitsForHandler && body.length <= AHEAD_CHARACTERS;
 }
 
+/** A worker's answer for a caller that looks inside, such as middleware. */
+function parsedAnswer(answer: Json): Json {
+  if (!(answer instanceof Forward)) return parsedJson(answer);
+  const { service, body, principal, meta } = answer;
+  return new Forward(service, parsedJson(body), principal, meta) as unknown as Json;
+}
+
 /** Makes the call that a forward asks for. Its `meta` counts the forwards, to end a cycle. */
 async function forwardOf(
   context: ServedCall,
@@ -393,12 +402,13 @@ async function forwardOf(
   checkForwards(context.service, service, forwards);
   const meta = { ...forward.meta, handoff: true, forwards };
   const inherited = { signal, trace, traceparent, tracestate, inbox, principal };
-  const options: InternalCallOptions = { ...inherited, meta };
+  const options: InternalCallOptions = { ...inherited, meta, carried: context.carried };
   return await make(service, body, options);
 }
 
 /** Serializes a body. Throws `TOO_LARGE` if it would not fit a frame. */
 function textOf(service: string, body: Json): string {
+  if (body instanceof EncodedJson && body.bytes <= FRAME_BYTES) return body.text;
   const text = JSON.stringify(body);
   // UTF-8 takes at most three bytes per UTF-16 unit, so most strings need no counting.
   if (text.length * 3 <= FRAME_BYTES || utf8Bytes(text) <= FRAME_BYTES) return text;

@@ -64,6 +64,7 @@ export class SharedServices {
       ...first.plan().features?.[service],
       isQueueing: true,
       isCopying: true,
+      isRelaying: true,
       participants: () => choose(providers).participants,
       isFree: () => providers.some(isFree),
       load: () => providers.map(({ supervision }) => supervision.load).reduce(addLoads),

@@ -2,6 +2,7 @@ import {
   CALL_KEY_CHARACTERS,
   CALL_TIMEOUT_MS,
   ClusterError,
+  encodeJson,
   isInteger,
   isNonEmptyString,
   type Json,
@@ -20,6 +21,7 @@ import {
   longestTimeoutMs,
   metaOf,
   trustedInbox,
+  WHOLE_BODY,
 } from "../../../base/rpc/mod.ts";
 import { errorMessage, failureOf } from "../../../base/wire/mod.ts";
 import { CALLS_OF_WORKER, DETACHED_CALLS } from "../limits.ts";
@@ -135,6 +137,7 @@ export class WorkerCalls {
       inbox: trustedInbox(message["inbox"]),
       fate,
       caller: this,
+      carried: isSystemService(service as string) ? undefined : WHOLE_BODY,
       ...(tx === undefined ? {} : { tx: tx as string | null }),
       timeoutMs: Math.min(timeoutMs as number, served?.timeoutMs as number),
       signal: giveUp.signal,
@@ -244,6 +247,6 @@ export class WorkerCalls {
   }
 
   #answer(message: JsonObject): void {
-    this.#write(JSON.stringify(message));
+    this.#write(encodeJson(message));
   }
 }

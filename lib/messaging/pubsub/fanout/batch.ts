@@ -1,8 +1,11 @@
 import {
   ClusterError,
+  EncodedJson,
+  encodeJson,
   type Json,
   jsonFault,
   messageOf,
+  parsedJson,
   utf8Bytes,
 } from "../../../base/core/mod.ts";
 import { BATCH_OVERHEAD_CHARACTERS, EVENT_BYTES, EVENT_DEPTH } from "./limits.ts";
@@ -83,7 +86,7 @@ export class EventEncoder {
       this.#runBytes = utf8Bytes(JSON.stringify([{ topic, bodies: [] }]));
     }
     const json = encodeBody(this.#topic, body);
-    const bytes = utf8Bytes(json);
+    const bytes = body instanceof EncodedJson ? body.bytes : utf8Bytes(json);
     if (bytes > EVENT_BYTES) {
       const details = { bytes, limit: EVENT_BYTES };
       const reason = `An event on "${topic}" has ${bytes} bytes; the limit is ${EVENT_BYTES}`;
@@ -98,7 +101,7 @@ function encodeBody(topic: string, body: unknown): string {
     if (ArrayBuffer.isView(body)) throw new TypeError("encode binary data, such as in base64");
     const fault = jsonFault(body, EVENT_DEPTH);
     if (fault !== undefined) throw new TypeError(`it ${fault}`);
-    return JSON.stringify(body) ?? "null";
+    return body instanceof EncodedJson ? body.text : JSON.stringify(body) ?? "null";
   } catch (cause) {
     const reason = `Invalid body for an event on "${topic}": ${messageOf(cause)}`;
     throw new ClusterError("BAD_REQUEST", reason, { cause });
@@ -140,7 +143,7 @@ export class Batch {
 
   /** Its runs as a JSON array. */
   get text(): string {
-    if (typeof this.#content !== "string") this.#content = JSON.stringify(this.#content);
+    if (typeof this.#content !== "string") this.#content = encodeJson(this.#content);
     return this.#content;
   }
 
@@ -151,8 +154,8 @@ export class Batch {
 
   /** The events, which the receiver may change. */
   decode(): readonly TopicEvent[] {
-    return expand<never>(
-      typeof this.#content === "string" ? JSON.parse(this.#content) : this.#content,
-    );
+    const content = this.#content;
+    if (typeof content === "string") return expand<never>(JSON.parse(content));
+    return expand<never>(content.map((run) => ({ ...run, bodies: run.bodies.map(parsedJson) })));
   }
 }
