@@ -14,7 +14,7 @@ PATH=$PATH:$toolchain/ruff/bin
 tests=../../tests/clients/library
 workers=../../tests/prove/support/queue_workers
 sites=../../tests/prove/support/web_sites
-ruff_arguments=(--quiet --no-cache --config python/pyproject.toml python "$tests" "$workers" "$sites" ../examples/shop ../../tests/prove/real_apps ../../tests/prove/streams/stream_source.py ../../tests/xatmi ../../tests/messaging/contracts ../../tests/testing ../templates ../../lib/hosting/postgres ../../tests/hosting/postgres ../../tests/prove/machines ../../tests/prove/postgres ../../tests/prove/standby)
+ruff_arguments=(--quiet --no-cache --config python/pyproject.toml python "$tests" "$workers" "$sites" ../examples/shop ../../tests/prove/real_apps ../../tests/prove/streams/stream_source.py ../../tests/xatmi ../../tests/messaging/contracts ../../tests/testing ../templates ../bench/matrix ../../lib/hosting/postgres ../../tests/hosting/postgres ../../tests/prove/machines ../../tests/prove/postgres ../../tests/prove/standby)
 failed=0
 
 run() {
@@ -70,7 +70,7 @@ check_python() {
 check_go() {
   run go version >/dev/null
   command -v go >/dev/null || return
-  run test -z "$(gofmt -l . "$tests" "$workers" "$sites" ../examples ../../tests/xatmi ../../tests/testing ../templates)"
+  run test -z "$(gofmt -l . "$tests" "$workers" "$sites" ../examples ../../tests/xatmi ../../tests/testing ../templates ../bench)"
   run sh -c "cd go && go vet ./..."
   run sh -c "cd endurox-go && go vet ./... && go run ./generate -check"
   run sh -c "cd $workers && go vet ./..."
@@ -89,7 +89,7 @@ check_go() {
 check_c() {
   local xatmi=../../tests/xatmi/programs generated=$toolchain/xatmi
   local sources=(-I c -I c/xatmi/include -I "$generated" c/*.c c/xatmi/*.c c/xatmi/*/*.c
-    examples/*.c ../bench/*.c ../bench/xatmi/*.c "$tests"/*.c "$xatmi"/*.c ../examples/xatmi/*.c)
+    examples/*.c ../bench/*.c ../bench/{matrix/drivers,xatmi}/*.c "$tests"/*.c "$xatmi"/*.c ../examples/xatmi/*.c)
   mkdir -p "$generated"
   run make -s -j2 -C c BUILD="$generated" CFLAGS=-O0 "$generated"/xatmi/{mkfldhdr32,viewc32}
   run "$generated/xatmi/mkfldhdr32" -d "$generated" "$xatmi/fields.fd" ../examples/xatmi/bank.fd
@@ -130,7 +130,7 @@ for task; do
     format)
       run ruff check --fix-only "${ruff_arguments[@]}"
       run ruff format "${ruff_arguments[@]}"
-      run gofmt -w go "$tests" "$workers" "$sites" ../examples ../../tests/xatmi ../../tests/testing ../templates
+      run gofmt -w go "$tests" "$workers" "$sites" ../examples ../../tests/xatmi ../../tests/testing ../templates ../bench
       run deno run -RW single_files.ts
       run sh -c "cd endurox-go && go run ./generate"
       ;;

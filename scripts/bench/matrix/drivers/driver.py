@@ -270,7 +270,9 @@ async def run_tasks():
     async with muster.AsyncClient() as client:
         loads = Tasks(client)
         say({})
-        while line := await asyncio.get_running_loop().run_in_executor(None, sys.stdin.buffer.readline):
+        while line := await asyncio.get_running_loop().run_in_executor(
+            None, sys.stdin.buffer.readline
+        ):
             with answering(line) as batch:
                 await getattr(loads, batch.op)(batch)
 
