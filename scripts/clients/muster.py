@@ -10,22 +10,29 @@ Example:
 from __future__ import annotations
 from collections import Counter
 from collections import deque
-from concurrent.futures import Future
 from concurrent.futures import wait
 from contextlib import ExitStack, suppress
 from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from contextlib import closing
 from contextlib import closing, suppress
 from contextlib import contextmanager
 from contextlib import contextmanager, suppress
 from contextlib import suppress
+from contextvars import Context
+from contextvars import Context, copy_context
 from contextvars import ContextVar
+from contextvars import ContextVar, Token
 from contextvars import copy_context
+from copy import copy
 from datetime import datetime
 from decimal import Decimal
 from functools import lru_cache
+from functools import lru_cache, partial
 from functools import partial
 from importlib import import_module
+from itertools import groupby
+from operator import itemgetter
 from types import SimpleNamespace
 from typing import (
     Any,
@@ -40,15 +47,25 @@ from typing import (
     cast,
     overload,
 )
+from typing import (
+    Any,
+    AsyncIterator,
+    Awaitable,
+    Callable,
+    Coroutine,
+    NamedTuple,
+    NoReturn,
+    Protocol,
+)
 from typing import Any
 from typing import Any, AsyncGenerator, Generator
 from typing import Any, AsyncIterator, Callable, Iterator
 from typing import Any, Awaitable, Callable, ContextManager, Mapping
-from typing import Any, Awaitable, Callable, Iterable, NoReturn
 from typing import Any, Callable
-from typing import Any, Callable, Coroutine, Iterator, NamedTuple, NoReturn, Protocol
+from typing import Any, Callable, Coroutine, Iterable
 from typing import Any, Callable, Coroutine, NamedTuple
 from typing import Any, Callable, Dict, TypeVar, overload
+from typing import Any, Callable, Generator
 from typing import Any, Callable, Iterable, Iterator, NamedTuple
 from typing import Any, Callable, Iterable, Iterator, Protocol
 from typing import Any, Callable, Iterable, Literal, NamedTuple
@@ -57,7 +74,7 @@ from typing import Any, Callable, Iterator
 from typing import Any, Callable, Iterator, NoReturn, Sequence
 from typing import Any, Callable, NamedTuple
 from typing import Any, Callable, Protocol
-from typing import Any, Dict
+from typing import Any, Dict, Iterable
 from typing import Any, Iterator, NamedTuple
 from typing import Any, Literal, NamedTuple
 from typing import Any, Protocol
@@ -66,10 +83,13 @@ from typing import Iterator
 from typing import NamedTuple
 from typing import NamedTuple, Sequence
 from typing import TYPE_CHECKING, Any, AsyncIterator, Awaitable, Callable, Coroutine
-from typing import TYPE_CHECKING, Any, Awaitable, Callable, Coroutine, TypeVar
+from typing import TYPE_CHECKING, Any, Awaitable, Callable, Coroutine, Iterable, NoReturn
+from typing import TYPE_CHECKING, Any, Awaitable, Callable, Coroutine, NamedTuple
 from typing import TYPE_CHECKING, Any, Callable
+from typing import TYPE_CHECKING, Any, Callable, Coroutine, TypeVar
 from typing import TYPE_CHECKING, Any, Callable, Iterator
 from typing import TYPE_CHECKING, Any, Collection
+import atexit
 import builtins
 import functools
 import hashlib
@@ -90,9 +110,11 @@ import sys
 import threading
 import time
 import traceback
+import types
 import weakref
 
 UNKNOWN = {"outcome": "unknown"}
+FOLLOWS_DOUBT = "followsDoubt"  # Marks a reply to a retry: an earlier attempt may yet take effect.
 ERROR_CHARACTERS = 4_096  # What the cluster keeps of an error.
 
 
@@ -163,105 +185,17 @@ def unwrap(answer: dict[str, Any]) -> Any:
     return answer.get("body") if answer["type"] == "reply" else answer
 
 
-LOCK_POLL_S = 0.05  # A thread that waits for a mutex notices cancellation this late at most.
-
-# freezegun replaces `time.monotonic` and its aliases in modules, but only for some callers.
-steady_time = partial(time.monotonic)
-
-
-class Cancellation(threading.Event):
-    """An event that, once set, interrupts the operations that received it as `cancelled`."""
-
-    def __init__(self) -> None:
-        super().__init__()
-        self.told: list[queue.SimpleQueue[Any]] = []
-
-    def set(self) -> None:
-        super().set()
-        for inbox in self.told[:]:
-            inbox.put(None)
-
-    def wait_beside(self, other: Cancellation) -> None:
-        """Waits until either event is set."""
-        Deadline(None, self, other).sleep(math.inf)
-
-
-class Expiry(Cancellation):
-    """Sets itself when it is read too late: the thread that sets it may have been paused."""
-
-    is_due: Callable[[], bool] | None = None
-
-    def is_set(self) -> bool:
-        if self.is_due and not super().is_set() and self.is_due():
-            self.set()
-        return super().is_set()
-
-    def wait(self, timeout: float | None = None) -> bool:
-        return self.is_set() or super().wait(timeout)
-
-
-# Set in a thread that works for an asyncio task, so that cancelling the task reaches any operation.
-task_cancellation: ContextVar[Cancellation | None] = ContextVar("muster_task", default=None)
-
-
-class Deadline:
-    """Ends an operation after `timeout` seconds, or when one of the events is set."""
-
-    def __init__(self, timeout: float | None, *events: Cancellation | None) -> None:
-        self._at = math.inf if timeout is None else steady_time() + timeout
-        self._events = [event for event in events if event is not None]
-
-    @property
-    def remaining(self) -> float:
-        return max(0.0, self._at - steady_time())
-
-    @property
-    def cancelled(self) -> bool:
-        return any(event.is_set() for event in self._events)
-
-    def narrow(self, timeout: float = math.inf, *events: Cancellation) -> Deadline:
-        """Returns a deadline that ends with this one, or sooner."""
-        return Deadline(min(timeout, self.remaining), *self._events, *events)
-
-    def check(self) -> None:
-        if self.cancelled:
-            raise ClusterError("CANCELLED", "The operation was cancelled", started=False)
-        if not self.remaining:
-            raise ClusterError("TIMEOUT", "The operation timed out", True, started=False)
-
-    def receive(self, inbox: queue.SimpleQueue[Any]) -> Any:
-        """Returns the next item, or None if the deadline ends first."""
-        for event in self._events:
-            event.told.append(inbox)
-        try:
-            timeout = 0 if self.cancelled else self.remaining
-            with suppress(queue.Empty):
-                return inbox.get(timeout=None if timeout > threading.TIMEOUT_MAX else timeout)
-            return None
-        finally:
-            for event in self._events:
-                event.told.remove(inbox)
-
-    def sleep(self, seconds: float) -> None:
-        self.narrow(seconds).receive(queue.SimpleQueue())
-
-    @contextmanager
-    def holding(self, mutex: threading.Lock) -> Iterator[None]:
-        while not mutex.acquire(timeout=min(LOCK_POLL_S, self.remaining)):
-            self.check()
-        try:
-            yield
-        finally:
-            mutex.release()
-
-
 Message = Dict[str, Any]
 
 # A node closes the connection on a message over either limit.
 MESSAGE_BYTES = 1_048_576
 MESSAGE_DEPTH = 64
 
-_NEEDS_CHECK = re.compile(r"\d{16}|__proto__")
+# Maps each digit to 0, and whatever may precede the digits of an integer to a colon.
+_DIGITS = bytes.maketrans(b"123456789[,-", b"000000000:::")
+_LONG_INTEGER = b":" + b"0" * 16
+_BRACKETS = bytes.maketrans(b"{}", b"[]")
+_NOT_STRUCTURE = bytes(set(range(256)) - set(b'[]{}"'))
 _INDEX = re.compile(r"0|[1-9][0-9]{0,9}")
 _NO_INDEX = 2**32 - 1
 
@@ -303,22 +237,61 @@ def _stored_object(pairs: list[tuple[str, Any]]) -> Message:
     return dict(sorted(pairs, key=rank))
 
 
+class EncodedBody(Message):
+    """The body of a call, with an array whose items `encode_part` has encoded."""
+
+    def __init__(self, fields: Message, name: str, items: Iterable[bytes]) -> None:
+        super().__init__(fields)
+        self.data = b'%b,"%b":[%b]}' % (encode(fields)[:-1], name.encode(), b",".join(items))
+
+
 def encode(message: Message) -> bytes:
-    try:
-        text = _ENCODER.encode(message)
-    except (TypeError, ValueError) as error:
-        if path := _path_of_fault(message, 1).lstrip("."):
-            error.args = (f"{error} at {path}",)
-        raise
-    if _NEEDS_CHECK.search(text) or text.count("[") + text.count("{") > MESSAGE_DEPTH:
-        _check_value(message, 1)
-    # A lone surrogate is invalid UTF-8, but its backslash escape is valid JSON.
-    data = text.encode("utf-8", "backslashreplace")
+    body = message.get("body")
+    if isinstance(body, EncodedBody):
+        head = {name: value for name, value in message.items() if name != "body"}
+        data = b'%b,"body":%b}' % (encode_part(head)[:-1], body.data)
+    else:
+        data = encode_part(message)
     if len(data) > MESSAGE_BYTES:
         raise ClusterError(
             "TOO_LARGE", f"The message has {len(data)} bytes; the limit is {MESSAGE_BYTES}"
         )
     return data
+
+
+def encode_part(part: Message, depth: int = 1) -> bytes:
+    """Encodes an object that stands at that level of a message."""
+    try:
+        text = _ENCODER.encode(part)
+    except (TypeError, ValueError) as error:
+        if path := _path_of_fault(part, depth).lstrip("."):
+            error.args = (f"{error} at {path}",)
+        raise
+    # A lone surrogate is invalid UTF-8, but its backslash escape is valid JSON.
+    data = text.encode("utf-8", "backslashreplace")
+    # Scanning the bytes is many times faster than walking the value.
+    if (
+        _LONG_INTEGER in data.translate(_DIGITS)
+        or '"__proto__":' in text
+        or _is_deeper(data, MESSAGE_DEPTH + 1 - depth)
+    ):
+        _check_value(part, depth)
+    return data
+
+
+def _is_deeper(data: bytes, levels: int) -> bool:
+    """Whether valid JSON is nested more deeply than that."""
+    structure = data.translate(_BRACKETS, _NOT_STRUCTURE)
+    if structure.count(b"[") <= levels:
+        return False
+    if b"\\" in data:
+        unescaped = data.replace(b"\\\\", b"").replace(b'\\"', b"")
+        structure = unescaped.translate(_BRACKETS, _NOT_STRUCTURE)
+    # Dropping two adjacent quotes moves no bracket into or out of a string.
+    brackets = b"".join(structure.replace(b'""', b"").split(b'"')[::2])
+    for _ in range(levels):
+        brackets = brackets.replace(b"[]", b"")
+    return bool(brackets)
 
 
 def decode(data: bytes) -> Message:
@@ -373,114 +346,173 @@ def _check_integer(value: int) -> None:
         raise ValueError(f"{value} would arrive as {double!r}: send it as a string")
 
 
-if TYPE_CHECKING:
-    from asyncio import AbstractEventLoop
-
-T = TypeVar("T")
+# freezegun replaces `time.monotonic` and its aliases in modules, but only for some callers.
+steady_time = partial(time.monotonic)
 
 
-def spawn(target: Callable[[], object]) -> threading.Thread:
-    thread = threading.Thread(target=target, name="muster", daemon=True)
-    thread.start()
-    return thread
+class Inbox:
+    """What a thread or a task waits on. Any thread, and a signal handler, may put."""
+
+    __slots__ = ("items", "on_put")
+
+    def __init__(self) -> None:
+        self.items: queue.SimpleQueue[Any] = queue.SimpleQueue()
+        self.on_put: Callable[[], object] | None = None
+
+    def put(self, item: Any) -> None:
+        self.items.put(item)
+        if on_put := self.on_put:
+            on_put()
 
 
-async def in_thread(operation: Callable[[], T], undo: Callable[[T], object] | None = None) -> T:
-    """Runs a blocking operation. Cancelling the task cancels it and waits for its cleanup.
+class Cancellation(threading.Event):
+    """An event that, once set, interrupts the operations that received it as `cancelled`."""
 
-    `undo` receives a result that came too late. Each operation has its own thread: in a pool, the
-    waiters for a lock could starve its holder.
-    """
-    import asyncio
+    def __init__(self) -> None:
+        super().__init__()
+        self.told: list[Inbox] = []
 
-    cancelled = Cancellation()
-    outcome: Future[T] = Future()
-    outcome.set_running_or_notify_cancel()
+    def set(self) -> None:
+        super().set()
+        for inbox in self.told[:]:
+            inbox.put(None)
 
-    def run() -> None:
-        task_cancellation.set(cancelled)
+    def wait_beside(self, other: Cancellation) -> None:
+        """Waits until either event is set."""
+        Deadline(None, self, other).sleep(math.inf)
+
+
+class Expiry(Cancellation):
+    """Sets itself when it is read too late: the thread that sets it may have been paused."""
+
+    is_due: Callable[[], bool] | None = None
+
+    def is_set(self) -> bool:
+        if self.is_due and not super().is_set() and self.is_due():
+            self.set()
+        return super().is_set()
+
+    def wait(self, timeout: float | None = None) -> bool:
+        return self.is_set() or super().wait(timeout)
+
+
+# Set in whatever works for an asyncio task, so that cancelling the task reaches any operation.
+task_cancellation: ContextVar[Cancellation | None] = ContextVar("muster_task", default=None)
+
+
+class Deadline:
+    """Ends an operation after `timeout` seconds, or when one of the events is set."""
+
+    def __init__(self, timeout: float | None, *events: Cancellation | None) -> None:
+        self._at = math.inf if timeout is None else steady_time() + timeout
+        self._events = [event for event in events if event is not None]
+
+    @property
+    def remaining(self) -> float:
+        return max(0.0, self._at - steady_time())
+
+    @property
+    def cancelled(self) -> bool:
+        for event in self._events:  # noqa: SIM110 - `any` takes three times as long.
+            if event.is_set():
+                return True
+        return False
+
+    def narrow(self, timeout: float = math.inf, *events: Cancellation) -> Deadline:
+        """Returns a deadline that ends with this one, or sooner."""
+        return Deadline(min(timeout, self.remaining), *self._events, *events)
+
+    def unlimited(self) -> Deadline:
+        """Returns a deadline that ends only with this one's events."""
+        return Deadline(None, *self._events)
+
+    def check(self) -> None:
+        if self.cancelled:
+            raise ClusterError("CANCELLED", "The operation was cancelled", started=False)
+        if not self.remaining:
+            raise ClusterError("TIMEOUT", "The operation timed out", True, started=False)
+
+    def receive(self, inbox: Inbox) -> Any:
+        """Blocks for the next item. Returns None if the deadline ends first."""
+        self.listen(inbox)
         try:
-            outcome.set_result(operation())
-        except StopIteration as error:  # An asyncio future would refuse it, and never complete.
-            failure = RuntimeError("The operation raised StopIteration")
-            failure.__cause__ = error
-            outcome.set_exception(failure)
-        except BaseException as error:
-            outcome.set_exception(error)
+            timeout = 0 if self.cancelled else self.remaining
+            return inbox.items.get(timeout=None if timeout > threading.TIMEOUT_MAX else timeout)
+        except queue.Empty:
+            return None
+        finally:
+            self.ignore(inbox)
 
-    def discard(_: object) -> None:
-        if undo is not None and outcome.exception() is None:
-            release = undo
-            spawn(lambda: release(outcome.result()))
+    def sleep(self, seconds: float) -> None:
+        self.narrow(seconds).receive(Inbox())
 
-    spawn(run)
-    try:
-        return await asyncio.wrap_future(outcome)
-    except asyncio.CancelledError:
-        cancelled.set()
-        outcome.add_done_callback(discard)
-        with suppress(Exception):
-            await asyncio.wrap_future(outcome)
-        raise
+    @types.coroutine
+    def wait(self, inbox: Inbox) -> Generator[tuple[Deadline, Inbox], Any, Any]:
+        """`receive` for an operation."""
+        return (yield self, inbox)
 
+    async def pause(self, seconds: float) -> None:
+        """`sleep` for an operation."""
+        await self.narrow(seconds).wait(Inbox())
 
-async def captured(coroutine: Awaitable[T]) -> Future[T]:
-    """Returns a coroutine's outcome. SystemExit must not leave a task: it would stop the loop."""
-    import asyncio
+    def listen(self, inbox: Inbox) -> None:
+        """Has None put in the inbox on cancellation, until `ignore`."""
+        for event in self._events:
+            event.told.append(inbox)
 
-    outcome: Future[T] = Future()
-    try:
-        outcome.set_result(await coroutine)
-    except asyncio.CancelledError:
-        raise
-    except BaseException as error:
-        if isinstance(error, KeyboardInterrupt) and is_main_thread():
-            raise  # It may be the user's Ctrl-C.
-        outcome.set_exception(error)
-    return outcome
+    def ignore(self, inbox: Inbox) -> None:
+        for event in self._events:
+            event.told.remove(inbox)
 
 
-def is_main_thread() -> bool:
-    return threading.current_thread() is threading.main_thread()
+IDLE_THREAD_S = 2  # Then a thread without work ends.
 
 
-def _run_forever(loop: AbstractEventLoop) -> None:
-    """Goes on after a handler stops the loop, or one of its own tasks raises SystemExit."""
-    while not loop.is_closed():
-        with suppress(SystemExit, KeyboardInterrupt):
-            loop.run_forever()
+class ThreadPool:
+    """It has no limit: the waiters for a lock could otherwise starve its holder."""
+
+    def __init__(self) -> None:
+        self.reset()
+
+    def reset(self) -> None:
+        self._work: queue.SimpleQueue[Callable[[], object]] = queue.SimpleQueue()
+        # An item for each waiting thread that no work is on its way to. Unlike a counter with a
+        # mutex, this is safe in a signal handler.
+        self._idle: list[None] = []
+
+    def spawn(self, target: Callable[[], object]) -> None:
+        """Calls `target` at once in a daemon thread, without context variables."""
+        if not self._claim_idle():
+            threading.Thread(target=self._run, name="muster", daemon=True).start()
+        self._work.put(target)
+
+    def _claim_idle(self) -> bool:
+        try:
+            self._idle.pop()
+        except IndexError:
+            return False
+        return True
+
+    def _run(self) -> None:
+        work = self._work
+        while work is self._work:  # A target may fork, and return in the child.
+            try:
+                target = work.get(timeout=IDLE_THREAD_S)
+            except queue.Empty:
+                if self._claim_idle():
+                    return
+            else:
+                Context().run(target)
+                del target
+                if work is self._work:
+                    self._idle.append(None)
 
 
-class CoroutineRunner:
-    """Runs async handlers on one event loop: the given one, or its own from the first use on."""
+_POOL = ThreadPool()
+spawn = _POOL.spawn
 
-    def __init__(self, loop: AbstractEventLoop | None = None) -> None:
-        self._loop = loop
-        self._mutex = threading.Lock()
-
-    def run(self, coroutine: Coroutine[Any, Any, T], cancelled: Cancellation) -> T:
-        import asyncio
-
-        with self._mutex:
-            if self._loop is None:
-                self._loop = asyncio.new_event_loop()
-                spawn(partial(_run_forever, self._loop))
-        future = asyncio.run_coroutine_threadsafe(captured(coroutine), self._loop)
-        done: queue.SimpleQueue[Any] = queue.SimpleQueue()
-        future.add_done_callback(done.put)
-        Deadline(None, cancelled).receive(done)
-        if future.cancel():
-            raise ClusterError("CANCELLED", "The call was cancelled")
-        return future.result().result()
-
-    def blocking(self, callback: Callable[..., Any]) -> Callable[..., Any]:
-        """Returns a function that calls `callback`, and waits for it if it is async."""
-
-        def call(*arguments: Any) -> Any:
-            result = callback(*arguments)
-            return self.run(result, Cancellation()) if inspect.iscoroutine(result) else result
-
-        return call
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_POOL.reset)
 
 
 DRAIN_S = 10  # For running jobs at shutdown, and for the running steps of a run that has ended.
@@ -629,46 +661,138 @@ class JobRun:
         return self.branches <= 0 and not self.running
 
 
+if TYPE_CHECKING:
+    from typing_extensions import ParamSpec
+
+    P = ParamSpec("P")
+
+T = TypeVar("T")
+
+
+def complete(operation: Coroutine[Any, Any, T], wait: tuple[Deadline, Inbox] | None = None) -> T:
+    """Blocks until an operation ends. One that has begun goes on from its `wait`."""
+    try:
+        deadline, inbox = wait or operation.send(None)
+        while True:
+            try:
+                item = deadline.receive(inbox)
+            except BaseException as interruption:  # Such as KeyboardInterrupt.
+                deadline, inbox = operation.throw(interruption)
+            else:
+                deadline, inbox = operation.send(item)
+    except StopIteration as returned:
+        result: T = returned.value
+        return result
+
+
+def blocking(operation: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, T]:
+    """Turns an operation into a method that blocks. `operation_of` gets it back."""
+
+    @functools.wraps(operation)
+    def method(*args: P.args, **kwargs: P.kwargs) -> T:
+        return complete(operation(*args, **kwargs))
+
+    return method
+
+
+def operation_of(method: Callable[P, T]) -> Callable[P, Coroutine[Any, Any, T]]:
+    """Returns the operation of a bound `blocking` method."""
+    bound: Any = method
+    operation: Callable[P, Coroutine[Any, Any, T]] = bound.__wrapped__.__get__(bound.__self__)
+    return operation
+
+
+class OperationMutex:
+    """A mutex that an operation may hold while it waits."""
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._waiters: list[Inbox] = []
+
+    async def acquire(self, deadline: Deadline) -> None:
+        while not self._lock.acquire(blocking=False):
+            deadline.check()
+            waiter = Inbox()
+            self._waiters.append(waiter)
+            try:
+                if self._lock.locked():
+                    await deadline.wait(waiter)
+            finally:
+                self._waiters.remove(waiter)
+
+    def release(self) -> None:
+        self._lock.release()
+        for waiter in self._waiters[:]:
+            waiter.put(None)
+
+
 WRITE_RETRY_S = 0.25  # After a write was refused for a reason that may pass.
 
 
 class JobHolder(Protocol):
     """What a job needs of its consumer."""
 
-    def send(self, request: Message, traceparent: str | None = None) -> Message: ...
+    async def send(self, request: Message, traceparent: str | None = None) -> Message: ...
 
     def check_lease(self) -> None: ...
 
-    def report(self, error: ClusterError) -> None: ...
+    async def report(self, error: ClusterError) -> None: ...
+
+
+class WriteTurn:
+    """`async with` lets writes and settlements go one at a time. Its holder may enter again."""
+
+    def __init__(self) -> None:
+        self._mutex = OperationMutex()
+        self._entries: list[Token[WriteTurn | None]] = []
+
+    @property
+    def is_free(self) -> bool:
+        return not self._entries
+
+    async def __aenter__(self) -> None:
+        if _held_turn.get() is not self:
+            await self._mutex.acquire(Deadline(None))
+        self._entries.append(_held_turn.set(self))
+
+    async def __aexit__(self, *_: object) -> None:
+        _held_turn.reset(self._entries.pop())
+        if not self._entries:
+            self._mutex.release()
+
+
+_held_turn: ContextVar[WriteTurn | None] = ContextVar("muster_turn", default=None)
 
 
 class JobWriter:
     """Orders the writes of a job and of its steps."""
 
     def __init__(self, token: str, holder: JobHolder, cancelled: Cancellation) -> None:
-        self.mutex = threading.RLock()  # Writes and settlements go one at a time.
+        self.turn = WriteTurn()
         self.is_settled = False
         self.unstorable: tuple[BaseException, str] | None = None  # The last error, and of what.
         self._token, self._holder, self._cancelled = token, holder, cancelled
         self._version = 0
 
     def next_write(self) -> Message:
-        """Numbers a save, record or spawn. The caller holds the mutex until it is answered."""
+        """Numbers a save, record or spawn. The caller holds the turn until it is answered."""
         self._version += 1
         return {"token": self._token, "version": self._version}
 
-    def record(self, **fields: Any) -> None:
-        with self.mutex:
-            self.send({"op": "record", "writes": [{**self.next_write(), **fields}]})
+    async def record(self, **fields: Any) -> None:
+        async with self.turn:
+            await self.send({"op": "record", "writes": [{**self.next_write(), **fields}]})
 
-    def send(self, request: Message, traceparent: str | None = None) -> Message:
+    async def send(self, request: Message, traceparent: str | None = None) -> Message:
         """Repeats a request through an outage: giving up would make the next run repeat a step."""
         while True:
-            reply = self._holder.send(request, traceparent)
+            reply = await self._holder.send(request, traceparent)
             if not reply.get("refused"):
                 return reply
             error = error_from(reply["refused"][self._token])
-            if not error.retryable or self._cancelled.wait(WRITE_RETRY_S):
+            if error.retryable:
+                await Deadline(None, self._cancelled).pause(WRITE_RETRY_S)
+            if not error.retryable or self._cancelled.is_set():
                 raise error
 
 
@@ -791,12 +915,13 @@ class Channel(Protocol):
 
     def read(self) -> bytes: ...
 
-    def write(self, data: bytes) -> None: ...
+    def write(self, data: bytes) -> None:
+        """Sends a message after the earlier ones. A socket does not wait for its peer to read."""
 
     def was_paused(self) -> bool:
         """Whether this process was paused, so that the channel may have ended unnoticed."""
 
-    def shutdown(self) -> None:
+    def shutdown(self, when_written: bool = False) -> None:
         """Makes reads and writes fail. Any thread may call it."""
 
     def close(self) -> None:
@@ -823,7 +948,7 @@ class StdioChannel:
     def was_paused(self) -> bool:
         return False
 
-    def shutdown(self) -> None:
+    def shutdown(self, when_written: bool = False) -> None:
         """Does nothing: the node ends the stream."""
 
     def close(self) -> None:
@@ -838,6 +963,9 @@ class SocketChannel:
         self._late_at = math.inf  # For the reader to wake up.
         self._socket = connection
         self._buffer = bytearray()
+        self._unsent: deque[memoryview] = deque()  # While it has any, a thread sends them.
+        self._is_ending = False
+        self._queueing = threading.Lock()  # Guards the two fields above.
         self._mutex = threading.Lock()  # OpenSSL allows one thread per connection at a time.
         connection.setblocking(False)
         _open_sockets.add(connection)
@@ -857,14 +985,49 @@ class SocketChannel:
     def write(self, data: bytes) -> None:
         self._unanswered_bytes += len(data)
         rest = memoryview(len(data).to_bytes(4, "big") + data)
-        while rest:
-            sent = self._when_ready(self._socket.send, rest, selectors.EVENT_WRITE, WRITE_STALL_S)
-            rest = rest[sent:]
+        with self._queueing:
+            if not self._unsent:
+                try:
+                    with self._mutex:
+                        rest = rest[self._socket.send(rest) :]
+                except (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError):
+                    pass
+                if not rest:
+                    return
+                spawn(self._send_unsent)
+            self._unsent.append(rest)
+
+    def _send_unsent(self) -> None:
+        with self._queueing:
+            rest = self._unsent[0]
+        with suppress(OSError, ValueError):
+            while True:
+                while rest:
+                    send = self._socket.send
+                    rest = rest[
+                        self._when_ready(send, rest, selectors.EVENT_WRITE, WRITE_STALL_S) :
+                    ]
+                with self._queueing:
+                    self._unsent.popleft()
+                    if self._unsent:
+                        rest = self._unsent[0]
+                    elif self._is_ending:
+                        break
+                    else:
+                        return
+        self.shutdown()  # The reader then fails the requests.
+        with self._queueing:
+            self._unsent.clear()
 
     def was_paused(self) -> bool:
         return steady_time() > self._late_at
 
-    def shutdown(self) -> None:
+    def shutdown(self, when_written: bool = False) -> None:
+        if when_written:
+            with self._queueing:
+                self._is_ending = True
+                if self._unsent:
+                    return
         with self._mutex, suppress(OSError):
             self._socket.shutdown(socket.SHUT_RDWR)
 
@@ -1715,6 +1878,239 @@ class Participant:
                 self.leave(branch)
 
 
+if TYPE_CHECKING:
+    from asyncio import AbstractEventLoop, Future, Task
+
+
+class Outcome(NamedTuple):
+    """What a function returned or raised."""
+
+    value: Any = None
+    error: BaseException | None = None
+
+    def result(self) -> Any:
+        if self.error is not None:
+            raise self.error
+        return self.value
+
+
+def outcome_of(function: Callable[..., Any], *arguments: Any) -> Outcome:
+    try:
+        return Outcome(function(*arguments))
+    except BaseException as error:
+        return Outcome(error=error)
+
+
+class LoopCalls:
+    """Calls functions on an event loop, from any thread. A burst of them wakes the loop once."""
+
+    def __init__(self, loop: AbstractEventLoop) -> None:
+        self.loop = loop
+        self._due: deque[Callable[[], object]] = deque()
+        self._is_scheduled = False
+
+    def soon(self, function: Callable[[], object]) -> bool:
+        """Returns False if the loop is closed."""
+        self._due.append(function)
+        if not self._is_scheduled:
+            self._is_scheduled = True
+            with suppress(RuntimeError):
+                self.loop.call_soon_threadsafe(self._call_all)
+        return not self.loop.is_closed()
+
+    def _call_all(self) -> None:
+        self._is_scheduled = False
+        try:
+            for _ in range(len(self._due)):
+                self._due.popleft()()
+        except BaseException:  # Such as KeyboardInterrupt.
+            self.loop.call_soon(self._call_all)
+            raise
+
+
+_calls_of = lru_cache(maxsize=8)(LoopCalls)
+
+
+async def in_task(
+    operation: Coroutine[Any, Any, T], undo: Callable[[T], object] | None = None
+) -> T:
+    """Runs an operation. Cancelling the task cancels it and waits for its cleanup.
+
+    `undo` receives a result that came too late.
+    """
+    import asyncio
+
+    calls, context, cancelled = (
+        _calls_of(asyncio.get_running_loop()),
+        copy_context(),
+        Cancellation(),
+    )
+    context.run(task_cancellation.set, cancelled)
+    item = None
+    while True:
+        try:
+            wait = context.run(operation.send, item)
+        except StopIteration as returned:
+            result: T = returned.value
+            return result
+        try:
+            item = await _receive(calls, *wait)
+        except asyncio.CancelledError:
+            # In a thread, the cleanup outlives a second cancellation and the end of the loop.
+            cancelled.set()
+            ended = Inbox()
+            spawn(partial(context.run, _abandon, operation, wait, undo, ended))
+            await _receive(calls, Deadline(None), ended)
+            raise
+
+
+def _abandon(
+    operation: Coroutine[Any, Any, T],
+    wait: tuple[Deadline, Inbox],
+    undo: Callable[[T], object] | None,
+    ended: Inbox,
+) -> None:
+    outcome = outcome_of(complete, operation, wait)
+    ended.put(None)
+    if undo is not None and outcome.error is None:
+        Context().run(undo, outcome.value)
+
+
+async def _receive(calls: LoopCalls, deadline: Deadline, inbox: Inbox) -> Any:
+    """`Deadline.receive` for a task. It always yields, so that other tasks get their turn."""
+    woken = calls.loop.create_future()
+    wake = partial(_wake, woken)
+    inbox.on_put = partial(calls.soon, wake)
+    deadline.listen(inbox)
+    timeout = 0 if deadline.cancelled or not inbox.items.empty() else deadline.remaining
+    timer = None if timeout == math.inf else calls.loop.call_later(timeout, wake)
+    try:
+        await woken
+    finally:
+        inbox.on_put = None
+        deadline.ignore(inbox)
+        if timer:
+            timer.cancel()
+    return None if inbox.items.empty() else inbox.items.get()
+
+
+def _wake(future: Future[None]) -> None:
+    if not future.done():
+        future.set_result(None)
+
+
+async def threaded(function: Callable[[], T]) -> T:
+    """The operation of calling a function that may block, for which a task needs a thread."""
+    cancelled = task_cancellation.get()
+    if cancelled is None:
+        return function()
+    context, ended = Context(), Inbox()
+    context.run(task_cancellation.set, cancelled)
+    spawn(lambda: ended.put(context.run(outcome_of, function)))
+    result: T = (await Deadline(None).wait(ended)).result()
+    return result
+
+
+async def in_thread(function: Callable[[], T]) -> T:
+    """Runs a blocking function. Cancelling the task cancels its operations and waits for it."""
+    return await in_task(threaded(function))
+
+
+async def captured(function: Callable[[], Awaitable[Any]]) -> Outcome:
+    """Returns an async function's outcome. SystemExit must not leave a task: it stops the loop."""
+    import asyncio
+
+    try:
+        return Outcome(await function())
+    except asyncio.CancelledError:
+        raise
+    except BaseException as error:
+        if isinstance(error, KeyboardInterrupt) and is_main_thread():
+            raise  # It may be the user's Ctrl-C.
+        return Outcome(error=error)
+
+
+def is_main_thread() -> bool:
+    return threading.current_thread() is threading.main_thread()
+
+
+def _run_forever(loop: AbstractEventLoop) -> None:
+    """Goes on after a handler stops the loop, or one of its own tasks raises SystemExit."""
+    while not loop.is_closed():
+        with suppress(SystemExit, KeyboardInterrupt):
+            loop.run_forever()
+
+
+def cancelled_outcome() -> Outcome:
+    return Outcome(error=ClusterError("CANCELLED", "The call was cancelled"))
+
+
+def outcome_of_task(task: Task[Outcome]) -> Outcome:
+    if task.cancelled():
+        return cancelled_outcome()
+    error = task.exception()
+    return task.result() if error is None else Outcome(error=error)
+
+
+class LoopTask:
+    """An async function that another thread has started. `on_end` runs on its loop."""
+
+    def __init__(
+        self,
+        calls: LoopCalls,
+        function: Callable[[], Awaitable[Any]],
+        on_end: Callable[[Outcome], object],
+    ) -> None:
+        self._calls, self._on_end = calls, on_end
+        if not calls.soon(partial(copy_context().run, self._begin, function)):
+            on_end(Outcome(error=RuntimeError("Event loop is closed")))
+
+    def cancel(self) -> None:
+        self._calls.soon(lambda: self._task.cancel())
+
+    def _begin(self, function: Callable[[], Awaitable[Any]]) -> None:
+        self._task = self._calls.loop.create_task(captured(function))
+        self._task.add_done_callback(lambda task: self._on_end(outcome_of_task(task)))
+
+
+class CoroutineRunner:
+    """Runs async handlers on one event loop: the given one, or its own from the first use on."""
+
+    def __init__(self, loop: AbstractEventLoop | None = None) -> None:
+        self._loop = loop
+        self._mutex = threading.Lock()
+
+    def start(
+        self, function: Callable[[], Awaitable[Any]], on_end: Callable[[Outcome], object]
+    ) -> LoopTask:
+        with self._mutex:
+            if self._loop is None:
+                import asyncio
+
+                self._loop = asyncio.new_event_loop()
+                spawn(partial(_run_forever, self._loop))
+        return LoopTask(_calls_of(self._loop), function, on_end)
+
+    def run(self, coroutine: Coroutine[Any, Any, T], cancelled: Cancellation) -> T:
+        ended = Inbox()
+        task = self.start(lambda: coroutine, ended.put)
+        outcome = Deadline(None, cancelled).receive(ended)
+        if outcome is None:
+            task.cancel()
+            outcome = cancelled_outcome()
+        result: T = outcome.result()
+        return result
+
+    def blocking(self, callback: Callable[..., Any]) -> Callable[..., Any]:
+        """Returns a function that calls `callback`, and waits for it if it is async."""
+
+        def call(*arguments: Any) -> Any:
+            result = callback(*arguments)
+            return self.run(result, Cancellation()) if inspect.iscoroutine(result) else result
+
+        return call
+
+
 # Fixed by the protocol.
 CHUNK_BYTES = 65_536
 MIN_CHUNK_BYTES = 64
@@ -1741,7 +2137,7 @@ class StreamEnd:
         self._write, self._number, self._deadline = write, number, deadline
         self._is_caller = is_caller
         self._chunks: deque[Message] = deque()
-        self._waiters: list[queue.SimpleQueue[Any]] = []
+        self._waiters: list[Inbox] = []
         self._sending, self._receiving = threading.Lock(), threading.Lock()
         self._sent = self._consumed = 0
         self._has_input_ended = False
@@ -1777,7 +2173,7 @@ class StreamEnd:
     def send(self, value: Any) -> None:
         data = encode_chunk(value)
         while not self._try_send(data):
-            self.wait(self._has_credit)
+            complete(self.wait(self._has_credit))
 
     async def asend(self, value: Any) -> None:
         import asyncio
@@ -1785,34 +2181,34 @@ class StreamEnd:
         data = encode_chunk(value)
         await asyncio.sleep(0)  # A sender that always has credit must not starve other tasks.
         while not self._try_send(data):
-            await in_thread(lambda: self.wait(self._has_credit))
+            await in_task(self.wait(self._has_credit))
 
     def __iter__(self) -> StreamEnd:
         return self
 
     def __next__(self) -> Any:
-        while not (chunk := self._try_receive(StopIteration)):
-            self.wait(self._is_readable)
+        while not (chunk := self.try_receive(StopIteration)):
+            complete(self.wait(self.is_readable))
         return chunk.get("body")
 
     def __aiter__(self) -> StreamEnd:
         return self
 
     async def __anext__(self) -> Any:
-        while not (chunk := self._try_receive(StopAsyncIteration)):
-            await in_thread(lambda: self.wait(self._is_readable))
+        while not (chunk := self.try_receive(StopAsyncIteration)):
+            await in_task(self.wait(self.is_readable))
         return chunk.get("body")
 
-    def wait(self, is_ready: Callable[[], bool]) -> None:
+    async def wait(self, is_ready: Callable[[], bool]) -> None:
         """Waits for that or for the end. A cancelled asyncio task leaves the stream intact."""
         task = task_cancellation.get()
         deadline = self._deadline.narrow(math.inf, task) if task else self._deadline
-        waiter: queue.SimpleQueue[Any] = queue.SimpleQueue()
+        waiter = Inbox()
         self._waiters.append(waiter)
         try:
             while not (is_ready() or self._is_over()):
                 Deadline(None, task).check()
-                deadline.receive(waiter)
+                await deadline.wait(waiter)
         finally:
             self._waiters.remove(waiter)
 
@@ -1826,7 +2222,7 @@ class StreamEnd:
     def _has_credit(self) -> bool:
         return self._sent < self._send_limit
 
-    def _is_readable(self) -> bool:
+    def is_readable(self) -> bool:
         return bool(self._chunks) or self._has_input_ended
 
     def _try_send(self, data: bytes) -> bool:
@@ -1843,7 +2239,7 @@ class StreamEnd:
             self._write(b'{"type":"%b","id":%d,"bytes":%d,"body":%b}' % fields)
         return True
 
-    def _try_receive(self, stop: type[Exception]) -> Message | None:
+    def try_receive(self, stop: Callable[[], Exception]) -> Message | None:
         # Read before the queue: a last chunk and the end may arrive at any moment.
         is_over, has_ended = self._is_over(), self._has_input_ended
         with self._receiving:
@@ -1853,7 +2249,7 @@ class StreamEnd:
             elif is_over or has_ended:
                 if self.answer:
                     unwrap(self.answer)
-                raise stop
+                raise stop()
             if self._consumed >= self._report_at and not is_over:
                 self._report_at = self._consumed + CREDIT_STEP_BYTES
                 self.notify("credit" if self._is_caller else "input-credit", bytes=self._consumed)
@@ -1887,10 +2283,11 @@ class Stream:
         """Ends the handler's input. Its chunks keep coming."""
         self._end.notify("end")
 
-    def result(self) -> Any:
+    @blocking
+    async def result(self) -> Any:
         """Waits for what the handler returns. Read its chunks first."""
         while not self._end.answer:
-            self._end.wait(lambda: False)
+            await self._end.wait(lambda: False)
         return unwrap(self._end.answer)
 
     def close(self) -> None:
@@ -1921,7 +2318,7 @@ class AsyncStream:
 
     async def result(self) -> Any:
         """See `Stream.result`."""
-        return await in_thread(self._stream.result)
+        return await in_task(operation_of(self._stream.result)())
 
 
 MAX_CALL_S = 3_600  # The protocol's longest timeout.
@@ -2036,7 +2433,8 @@ class Call:
         """`stream` for async handlers, to be used with `async with`."""
         return AsyncStream(self.stream(service, body, timeout, **options))
 
-    def call(
+    @blocking
+    async def call(
         self, service: str, body: Any = None, timeout: float = MAX_CALL_S, **options: Any
     ) -> Any:
         """Calls another service, with this call's deadline, cancellation, trace and transaction."""
@@ -2045,9 +2443,9 @@ class Call:
         timeout = min(timeout, self.deadline - steady_time())
         deadline = Deadline(timeout, self.cancelled, task_cancellation.get())
         if self._branch is None or not options["tx"]:
-            return self._node.ask(options, deadline)
+            return await self._node.ask(options, deadline)
         with self._branch.calls.track(service):
-            return self._node.ask(options, deadline)
+            return await self._node.ask(options, deadline)
 
     def publish(self, topic: str, body: Any = None, *, wait: bool = False) -> None:
         """Publishes an event within this call's trace; see `Client.publish`."""
@@ -2069,10 +2467,43 @@ class Call:
         self, service: str, body: Any = None, timeout: float = MAX_CALL_S, **options: Any
     ) -> Any:
         """`call` for async handlers."""
-        return await in_thread(lambda: self.call(service, body, timeout, **options))
+        return await in_task(operation_of(self.call)(service, body, timeout, **options))
 
 
 Handlers = Mapping[str, Callable[[Any, Call], Any]]
+
+
+class AsyncHandler:
+    """A handler that is declared async, so that no thread needs to wait for it."""
+
+    def __init__(self, function: Callable[[Any, Call], Any], runner: CoroutineRunner) -> None:
+        self._function, self._runner = function, runner
+
+    def __call__(self, body: Any, call: Call) -> Any:
+        return self._runner.run(self._function(body, call), call.cancelled)
+
+    def start(self, call: Call, on_end: Callable[[Outcome], object]) -> None:
+        """Calls `on_end` once: at the latest on cancellation, even if the loop is blocked."""
+        once, cancellation = [on_end], Inbox()
+
+        def end(outcome: Outcome) -> None:
+            try:
+                first = once.pop()
+            except IndexError:
+                return
+            call.cancelled.told.remove(cancellation)
+            cancellation.on_put = None
+            first(outcome)
+
+        def cancel() -> None:
+            task.cancel()
+            end(cancelled_outcome())
+
+        call.cancelled.told.append(cancellation)
+        task = self._runner.start(partial(self._function, call.message.get("body"), call), end)
+        cancellation.on_put = cancel
+        if call.cancelled.is_set():
+            cancel()
 
 
 class Peer:
@@ -2086,7 +2517,7 @@ class Peer:
         self.serving: dict[int, Call] = {}
         self.on_members: Callable[[Message], None] | None = None  # For an answer without an id.
         self.handlers: dict[str, Callable[[Any, Call], Any]] = {}
-        self._pending: dict[int, queue.SimpleQueue[Any] | StreamEnd] = {}
+        self._pending: dict[int, Inbox | StreamEnd] = {}
         self._ahead = CallsAhead()
         self._ids = iter(range(1, 2**53))
         self._reading, self._writing = threading.Lock(), threading.Lock()
@@ -2110,19 +2541,19 @@ class Peer:
         """Returns whether the whole message was written."""
         return self._write(encode(message))
 
-    def ask(self, message: Message, deadline: Deadline) -> Any:
+    async def ask(self, message: Message, deadline: Deadline) -> Any:
         """Sends a request once and returns its answer."""
         deadline.check()
         number, answer = next(self._ids), None
         timeout_ms = max(1, int(min(deadline.remaining, MAX_CALL_S) * 1_000))
         data = encode({**message, "id": number, "timeoutMs": timeout_ms})
-        inbox: queue.SimpleQueue[Any] = queue.SimpleQueue()
+        inbox = Inbox()
         self._pending[number] = inbox
         self._silent_since = min(self._silent_since, steady_time())
         try:
             if self._is_closed or not self._write(data):
                 raise NotSentError("UNREACHABLE", "The connection is closed", True, started=False)
-            answer = deadline.receive(inbox)
+            answer = await deadline.wait(inbox)
             if answer is not None:
                 return unwrap(answer)
             if deadline.cancelled:
@@ -2161,16 +2592,16 @@ class Peer:
         self.retired.set()
         self._close_if_drained()
 
-    def close(self) -> None:
+    def close(self, when_written: bool = False) -> None:
         self._is_closed = True
         self.retired.set()
-        self.channel.shutdown()
+        self.channel.shutdown(when_written)
 
     def _close_if_drained(self) -> None:
         if self.retired.is_set():
             with self._writing:  # Otherwise a request could be sent between check and close.
                 if not self._pending and not self.serving:
-                    self.close()
+                    self.close(when_written=True)
 
     def _write(self, data: bytes) -> bool:
         with self._writing:
@@ -2188,13 +2619,15 @@ class Peer:
             # Dispatching under the mutex keeps a cancel from overtaking its call.
             with self._reading:
                 try:
-                    call = self._dispatch(self.read())
+                    call = None
+                    while call is None or self._start_task(call):
+                        call = self._dispatch(self.read())
                 except (OSError, ValueError) as error:
                     self._abort(error)
                     return
-            if call and call._branch and call._branch.users > 1:
+            if call._branch and call._branch.users > 1:
                 spawn(partial(self._serve, call))  # It shares a slot, so no thread is reserved.
-            elif call:
+            else:
                 self._serve(call)
 
     def _dispatch(self, message: Message) -> Call | None:
@@ -2242,15 +2675,33 @@ class Peer:
             self.participant.disconnect()
         self.ended.set()
 
-    def _serve(self, call: Call) -> None:
-        self._answer(call)
-        while (number := self._ahead.leave()) is not None:
-            self._answer(self.serving[number])
+    def _serve(self, call: Call | None) -> None:
+        while call:
+            call = self._finish(call, partial(self._handle, call))
 
-    def _answer(self, call: Call) -> None:
+    def _start_task(self, call: Call) -> bool:
+        """Returns False if the call needs a thread. One in a transaction does, for its branch."""
+        if not isinstance(call._handler, AsyncHandler) or call._branch:
+            return False
+
+        def finish(outcome: Outcome) -> None:
+            if following := self._finish(call, outcome.result):
+                spawn(partial(self._serve, following))
+
+        call._handler.start(call, finish)
+        return True
+
+    def _finish(self, call: Call, handle: Callable[[], Any]) -> Call | None:
+        """Answers a call, and returns the one that a thread must serve in its place."""
+        self._answer(call, handle)
+        number = self._ahead.leave()
+        following = None if number is None else self.serving[number]
+        return None if following is None or self._start_task(following) else following
+
+    def _answer(self, call: Call, handle: Callable[[], Any]) -> None:
         number, details = call.message["id"], None
         try:
-            body = self._handle(call)
+            body = handle()
             if call.is_stream:  # A handler that was stopped must not look as if it had finished.
                 Deadline(None, call.cancelled).check()
             reply = {"type": "reply", "id": number, "body": body}
@@ -2446,16 +2897,16 @@ class Connector:
         self._dialing: _SharedDial | None = None
         self._mutex = threading.Lock()  # Guards the two fields above.
 
-    def ask(
+    async def ask(
         self, message: Message, deadline: Deadline, on_peer: Callable[[Peer], None] | None = None
     ) -> Any:
         """Delivers a request at most once. `on_peer` sees the connection first."""
         while True:
-            peer = self._shared(deadline)
+            peer = await self._shared(deadline)
             if on_peer:
                 on_peer(peer)
             try:
-                return peer.ask(message, deadline)
+                return await peer.ask(message, deadline)
             except NotSentError:
                 continue
             except ClusterError:
@@ -2463,11 +2914,11 @@ class Connector:
                     peer.retire()
                 raise
 
-    def stream(self, message: Message, deadline: Deadline) -> Stream:
+    async def stream(self, message: Message, deadline: Deadline) -> Stream:
         """Opens a stream on the shared connection."""
         while True:
             with suppress(NotSentError):
-                return self._shared(deadline).stream(message, deadline)
+                return (await self._shared(deadline)).stream(message, deadline)
 
     def dial(self, deadline: Deadline, *requests: Message) -> Peer:
         """Connects to the next member that accepts the hello and the requests."""
@@ -2546,7 +2997,7 @@ class Connector:
             for address in sorted(group, key=lambda each: tried_at.get(each, 0))
         ]
 
-    def _shared(self, deadline: Deadline) -> Peer:
+    async def _shared(self, deadline: Deadline) -> Peer:
         while True:
             peer = self._peer
             if peer and not peer.retired.is_set():
@@ -2564,7 +3015,7 @@ class Connector:
                     spawn(partial(self._dial_shared, dial))
                     self._dialing = dial
                 dial = self._dialing
-            deadline.narrow(math.inf, dial.done).sleep(math.inf)
+            await deadline.narrow(math.inf, dial.done).pause(math.inf)
             if isinstance(error := dial.error, ClusterError):  # Each waiter may change its copy.
                 raise ClusterError(error.code, error.message, error.retryable, started=False)
             if error:
@@ -2618,8 +3069,7 @@ class Connector:
         except BaseException:
             channel.close()
             raise
-        # In a thread of its own, because a write may block.
-        channel.watch(lambda: spawn(lambda: peer.send({"type": "ping"})))
+        channel.watch(lambda: peer.send({"type": "ping"}))
         return peer
 
     def _pin(self, cluster: str | None) -> None:
@@ -2628,6 +3078,301 @@ class Connector:
         self._cluster = self._cluster or cluster
         if cluster != self._cluster:
             raise ClusterError("OTHER_CLUSTER", f"The node belongs to cluster {cluster}")
+
+
+# The cluster's limits.
+EVENT_BYTES = 61_440
+REQUEST_EVENTS = 1_000
+
+EVENT_BATCH_BYTES = 60_000  # Of a request with several events: it fits a subscriber's chunk.
+BACKLOG_BYTES = 16_777_216  # Of unanswered events: a burst of 100,000 small ones fits.
+SENDER_IDLE_S = 0.02  # Then the sending thread ends. It delays the exit of the process that long.
+LOSS_WARNING_S = 10  # Between two messages about lost events.
+BODIES_DEPTH = 5  # The level of the array of bodies in a message.
+
+_SENDER = "muster-events"
+_WHOLE_REFUSALS = ("BAD_REQUEST", "TOO_LARGE", "FORBIDDEN")
+
+
+class EventBatch:
+    def __init__(self) -> None:
+        self.events: list[tuple[str, bytes]] = []  # Topics and encoded bodies.
+        self.bytes = 0
+        self.queued_at = steady_time()
+
+
+class Publisher:
+    """Sends one request at a time, which keeps the order. Meanwhile the next ones fill."""
+
+    def __init__(self, connector: Connector, timeout: float) -> None:
+        self._connector, self._timeout = connector, timeout
+        self._batches: deque[EventBatch] = deque()
+        self._queued = self._answered = 0  # The bytes so far.
+        self._is_sending = False
+        self._failure: ClusterError | None = None  # Since the last flush, with `_lost` events.
+        self._lost = 0
+        self._warned_at = -math.inf
+        self._mutex = threading.RLock()  # Guards the fields above.
+        self._more = Inbox()
+        self._waiters: list[Inbox] = []
+
+    @property
+    def has_room(self) -> bool:
+        return self._queued - self._answered < BACKLOG_BYTES
+
+    def add(self, topic: str, body: Any) -> None:
+        if not isinstance(topic, str):
+            raise ClusterError("BAD_REQUEST", "Invalid topic: expected a string")
+        data = encode_part({"body": body}, BODIES_DEPTH)[len('{"body":') : -1]
+        if len(data) > EVENT_BYTES:
+            reason = f'An event on "{topic}" has {len(data)} bytes; the limit is {EVENT_BYTES}'
+            raise ClusterError("TOO_LARGE", reason)
+        size = len(topic) + len(data)
+        with self._mutex:
+            if not self._is_sending:
+                # Not a daemon, so that the process waits for it, also one of `multiprocessing`.
+                threading.Thread(target=self._send_all, name=_SENDER, daemon=False).start()
+                self._is_sending = True
+            batch = self._batches[-1] if self._batches else None
+            if (
+                batch is None
+                or batch.bytes + size > EVENT_BATCH_BYTES
+                or len(batch.events) == REQUEST_EVENTS
+            ):
+                batch = EventBatch()
+                self._batches.append(batch)
+                self._more.put(True)
+            batch.events.append((topic, data))
+            batch.bytes += size
+            self._queued += size
+
+    async def wait_for_room(self, deadline: Deadline) -> None:
+        await self._wait_until(lambda: self.has_room, deadline)
+
+    async def wait_for_answers(self, deadline: Deadline) -> None:
+        queued = self._queued
+        if self._answered < queued:
+            await self._wait_until(lambda: self._answered >= queued, deadline)
+
+    async def flush(self, deadline: Deadline) -> None:
+        await self.wait_for_answers(deadline)
+        with self._mutex:
+            error, lost = self._failure, self._lost
+            self._failure, self._lost, self._warned_at = None, 0, -math.inf
+        if error:
+            details = {**(error.details or {}), "lost": lost}
+            raise ClusterError(error.code, error.message, error.retryable, details)
+
+    async def _wait_until(self, condition: Callable[[], bool], deadline: Deadline) -> None:
+        waiter = Inbox()
+        self._waiters.append(waiter)
+        try:
+            while not condition():
+                deadline.check()
+                await deadline.wait(waiter)
+        finally:
+            self._waiters.remove(waiter)
+
+    def _send_all(self) -> None:
+        outage: ClusterError | None = None
+        while batch := self._next_batch():
+            # Otherwise each batch of a backlog would wait out a timeout of its own.
+            if outage and steady_time() - batch.queued_at >= self._timeout:
+                self._lose(len(batch.events), ClusterError(outage.code, outage.message, True))
+            else:
+                outage = self._send(batch.events)
+            self._answered += batch.bytes
+            for waiter in self._waiters[:]:
+                waiter.put(None)
+
+    def _next_batch(self) -> EventBatch | None:
+        while True:
+            is_idle = Deadline(SENDER_IDLE_S).receive(self._more) is None
+            with self._mutex:
+                if self._batches:
+                    return self._batches.popleft()
+                if is_idle:
+                    self._is_sending = False
+                    return None
+
+    def _send(self, events: list[tuple[str, bytes]]) -> ClusterError | None:
+        """Returns the error if no member has answered."""
+        try:
+            runs = [
+                EncodedBody({"topic": topic}, "bodies", map(itemgetter(1), run)).data
+                for topic, run in groupby(events, itemgetter(0))
+            ]
+            body = EncodedBody({"wait": False}, "events", runs)
+            call = {"type": "call", "service": "muster.publish", "body": body}
+            complete(self._connector.ask(call, Deadline(self._timeout)))
+            return None
+        except ClusterError as failure:
+            error = failure
+        except Exception as failure:
+            error = ClusterError("UNREACHABLE", error_text(failure).strip(), True, dict(UNKNOWN))
+        if error.details and "unstored" in error.details:
+            # Positions in the request mean nothing to the caller.
+            if not error.details.pop("doubtful", True):
+                error.details.pop("outcome", None)
+            self._lose(len(error.details.pop("unstored")), error)
+            return None
+        is_topic_forbidden = error.code == "FORBIDDEN" and len({topic for topic, _ in events}) == 1
+        is_refused = error.code in _WHOLE_REFUSALS and not error.in_doubt
+        if is_refused and len(events) > 1 and not is_topic_forbidden:
+            # One bad event refuses the whole request, so the others are sent without it.
+            self._send(events[: len(events) // 2])
+            return self._send(events[len(events) // 2 :])
+        self._lose(len(events), error)
+        return error if error.retryable else None
+
+    def _lose(self, count: int, error: ClusterError) -> None:
+        with self._mutex:
+            self._lost += count
+            # The one error of a flush must not call a repeat safe if it is not for every event.
+            if self._failure is None or (error.in_doubt and not self._failure.in_doubt):
+                self._failure = error
+            if steady_time() - self._warned_at < LOSS_WARNING_S:
+                return
+            self._warned_at = steady_time()
+        with suppress(Exception):
+            print(f"muster: Cannot publish events: {error}", file=sys.stderr)
+
+
+@atexit.register
+def _wait_for_senders() -> None:
+    """For the events of the program's own exit handlers, which run after threads were joined."""
+    for thread in threading.enumerate():
+        if thread.name == _SENDER:
+            thread.join()
+
+
+SHARED_JOBS = 32  # In one request: enough to share its cost, and few enough to overlap the next.
+SHARED_JOB_BYTES = 8_192  # A larger job gains little from sharing.
+SHARE_WAIT_S = 0.02  # The longest that puts wait for an earlier request: longer than most commits.
+JOB_DEPTH = 4  # The level of a job in a message.
+
+
+class PutBatch:
+    """The puts to one queue, with one timeout, that are made while an earlier one is in flight."""
+
+    def __init__(self) -> None:
+        self.puts: dict[Inbox, bytes] = {}
+        self.is_due = Inbox()
+
+
+class PutBatcher:
+    """The engine enqueues or refuses each put of a shared request on its own."""
+
+    def __init__(
+        self,
+        request: Callable[[Message, Deadline], Coroutine[Any, Any, Message]],
+        closed: Cancellation,
+    ) -> None:
+        self._request, self._closed = request, closed
+        self._in_flight: dict[tuple[str, float], int] = {}
+        self._filling: dict[tuple[str, float], PutBatch] = {}
+        self._mutex = threading.RLock()
+
+    async def put(self, queue: str, job: Message, timeout: float, deadline: Deadline) -> Message:
+        """Enqueues a job, and returns its `id` and `duplicate`."""
+        data, key, answers = encode_part(job, JOB_DEPTH), (queue, timeout), Inbox()
+        batch = self._join(key, answers, data) if len(data) <= SHARED_JOB_BYTES else None
+        if batch and (enqueued := await self._wait(batch, answers, deadline)):
+            return enqueued
+        self._begin(key)
+        try:
+            reply = await self._request(_put_request(queue, [data]), deadline)
+        finally:
+            self._end(key)
+        first: Message = reply["jobs"][0]
+        return first
+
+    def _join(self, key: tuple[str, float], answers: Inbox, data: bytes) -> PutBatch | None:
+        with self._mutex:
+            batch = self._filling.get(key)
+            if batch is None and key not in self._in_flight:
+                return None
+            if batch is None:
+                batch = PutBatch()
+                spawn(partial(self._send, key, batch))
+                self._filling[key] = batch
+            batch.puts[answers] = data
+            if len(batch.puts) == SHARED_JOBS:
+                del self._filling[key]
+                batch.is_due.put(None)
+            return batch
+
+    async def _wait(self, batch: PutBatch, answers: Inbox, deadline: Deadline) -> Message | None:
+        """Returns nothing for a put that is certainly not stored: alone, it meets its own error."""
+        try:
+            answer: Message | ClusterError | None = await deadline.unlimited().wait(answers)
+        finally:
+            with self._mutex:
+                is_unsent = batch.puts.pop(answers, None) is not None
+        if isinstance(answer, ClusterError):
+            raise answer
+        if answer is None and not is_unsent:
+            raise ClusterError("CANCELLED", "The put was cancelled", details=dict(UNKNOWN))
+        return answer
+
+    def _send(self, key: tuple[str, float], batch: PutBatch) -> None:
+        queue, timeout = key
+        deadline = Deadline(timeout, self._closed)
+        deadline.narrow(SHARE_WAIT_S).receive(batch.is_due)
+        with self._mutex:
+            if self._filling.get(key) is batch:
+                del self._filling[key]
+            puts, batch.puts = batch.puts, {}
+            if not puts:
+                return
+            self._begin(key)
+        answers: list[Message | ClusterError]
+        try:
+            request = _put_request(queue, puts.values(), each=True)
+            answers = _answers_of(complete(self._request(request, deadline)), len(puts))
+        except ClusterError as error:
+            # Each caller may change its copy.
+            is_final = error.in_doubt or error.retryable
+            answers = [copy(error) if is_final else {} for _ in puts]
+        except Exception as error:
+            reason = error_text(error).strip()
+            answers = [ClusterError("UNREACHABLE", reason, True, dict(UNKNOWN)) for _ in puts]
+        self._end(key)
+        for inbox, answer in zip(puts, answers):
+            inbox.put(answer)
+
+    def _begin(self, key: tuple[str, float]) -> None:
+        with self._mutex:
+            self._in_flight[key] = self._in_flight.get(key, 0) + 1
+
+    def _end(self, key: tuple[str, float]) -> None:
+        with self._mutex:
+            self._in_flight[key] -= 1
+            if not self._in_flight[key]:
+                del self._in_flight[key]
+            if batch := self._filling.get(key):
+                batch.is_due.put(None)
+
+
+def _put_request(queue: str, jobs: Iterable[bytes], **fields: Any) -> Message:
+    request = {"op": "put", "queue": queue, "requestId": os.urandom(16).hex(), **fields}
+    return EncodedBody(request, "jobs", jobs)
+
+
+def _answers_of(reply: Message, count: int) -> list[Message | ClusterError]:
+    enqueued, refused = iter(reply["jobs"]), reply.get("refused", {})
+
+    def answer(index: str) -> Message | ClusterError:
+        if index not in refused:
+            job: Message = next(enqueued)
+            return job
+        if not reply.get(FOLLOWS_DOUBT):
+            return {}
+        error = error_from(refused[index])
+        error.details = {**UNKNOWN, **(error.details or {})}
+        return error
+
+    return [answer(str(index)) for index in range(count)]
 
 
 WHOLE_ATTEMPT = 0.9  # The part of an attempt's timeout that counts as all of it.
@@ -2656,6 +3401,7 @@ class StallMeter:
             return max(self._attempts, (now - sent_at) / whole_s) >= WHOLE_ATTEMPT
 
 
+QUEUE_SERVICE = "muster.queue"
 CALL_TIMEOUT_S = DefaultTimeout(5)
 STATE_TIMEOUT_S = DefaultTimeout(10)  # Outlasts a hung member and an election.
 ATTEMPT_S = 2.5  # Then the next member is tried.
@@ -2690,9 +3436,11 @@ class Session:
         self.on_close: set[Callable[[Deadline], object]] = set()
         self.ended_transactions: list[str] = []  # Each later begin acknowledges one.
         self.call_fields: Message = {}  # Sent with every call of the user.
+        self.publisher = Publisher(connector, default_timeout or CALL_TIMEOUT_S)
+        self.puts = PutBatcher(partial(self.request, service=QUEUE_SERVICE), self.closed)
         self._process = os.getpid()
         self._sequences: _Sequences | None = None
-        self._numbering = threading.Lock()
+        self._numbering = OperationMutex()
         self._stall = StallMeter()
 
     @property
@@ -2709,7 +3457,7 @@ class Session:
             timeout = self._default_timeout or timeout
         return Deadline(timeout, cancelled, self.closed, task_cancellation.get())
 
-    def request(
+    async def request(
         self,
         body: Message,
         deadline: Deadline,
@@ -2717,29 +3465,26 @@ class Session:
         traceparent: str | None = None,
     ) -> Message:
         """Sends a request that is safe to repeat until a member answers it."""
-        call = {
-            "type": "call",
-            "service": service,
-            "body": body,
-            **without_none(traceparent=traceparent),
-        }
+        call = {"type": "call", "service": service, "body": body}
+        if traceparent is not None:
+            call["traceparent"] = traceparent
         attempt_s = ATTEMPT_S + body.get("waitMs", 0) / 1_000
         backoff, in_doubt = MIN_BACKOFF_S, False
         while True:
             try:
-                answer = self._attempt(call, deadline, attempt_s)
+                answer = await self._attempt(call, deadline, attempt_s)
                 break
             except ClusterError as error:
                 in_doubt = in_doubt or error.in_doubt
                 if error.retryable:
-                    deadline.sleep(backoff)
+                    await deadline.pause(backoff)
                     backoff = min(backoff * 2, MAX_BACKOFF_S)
                 if not error.retryable or not deadline.remaining:
                     if in_doubt:
                         error.details, error.started = {**UNKNOWN, **(error.details or {})}, None
                     raise
         if answer.get("ok", True):
-            return answer
+            return {**answer, FOLLOWS_DOUBT: True} if in_doubt and body.get("each") else answer
         refusal = error_from(answer["error"])
         if in_doubt and refusal.code in _FORGOTTEN:
             raise ClusterError(
@@ -2747,7 +3492,7 @@ class Session:
             )
         raise refusal
 
-    def _attempt(self, call: Message, deadline: Deadline, whole_s: float) -> Message:
+    async def _attempt(self, call: Message, deadline: Deadline, whole_s: float) -> Message:
         deadline = deadline.narrow(whole_s)
         used: list[tuple[Peer, float]] = []
 
@@ -2755,7 +3500,7 @@ class Session:
             used.append((peer, steady_time()))
 
         try:
-            answer: Message = self.connector.ask(call, deadline, note_peer)
+            answer: Message = await self.connector.ask(call, deadline, note_peer)
         except ClusterError as error:
             if error.retryable and used and not used[-1][0].retired.is_set():
                 peer, sent_at = used[-1]
@@ -2768,15 +3513,15 @@ class Session:
             self._stall.reset()
         return answer
 
-    def apply_idempotent(self, command: Message, deadline: Deadline) -> Message:
-        return self.request({"op": "apply", "command": command}, deadline)
+    async def apply_idempotent(self, command: Message, deadline: Deadline) -> Message:
+        return await self.request({"op": "apply", "command": command}, deadline)
 
-    def apply(self, command: Message, deadline: Deadline) -> Message:
+    async def apply(self, command: Message, deadline: Deadline) -> Message:
         """Numbers a command, so that the cluster applies it once however often it is sent."""
         while True:
-            sequences, stamp = self._reserve(deadline)
+            sequences, stamp = await self._reserve(deadline)
             try:
-                answer = self.apply_idempotent({**command, **stamp}, deadline)
+                answer = await self.apply_idempotent({**command, **stamp}, deadline)
                 sequences.usable_until = steady_time() + SESSION_TTL_S / 2
                 return answer
             except ClusterError as error:
@@ -2787,6 +3532,12 @@ class Session:
                 sequences.in_flight.discard(stamp["sequence"])
 
     def close(self) -> None:
+        try:
+            complete(self.publisher.wait_for_answers(Deadline(None)))
+        finally:
+            self._release()
+
+    def _release(self) -> None:
         releases = self.on_close.copy()  # First, since cancelled operations remove theirs.
         self.closed.set()
         deadline = Deadline(CLEANUP_S)
@@ -2795,17 +3546,18 @@ class Session:
         if self._sequences:
             with suppress(ClusterError):
                 command = {"type": "session-close", "session": self._sequences.session}
-                self.apply_idempotent(command, deadline)
+                complete(self.apply_idempotent(command, deadline))
         self.connector.close()
 
-    def _reserve(self, deadline: Deadline) -> tuple[_Sequences, Message]:
-        with deadline.holding(self._numbering):
+    async def _reserve(self, deadline: Deadline) -> tuple[_Sequences, Message]:
+        await self._numbering.acquire(deadline)
+        try:
             # An idle session is replaced early: expiry during a retry would leave a write in doubt.
             if self._sequences is None or self._sequences.usable_until < steady_time():
-                self._sequences = self._open(deadline)
+                self._sequences = await self._open(deadline)
             sequences = self._sequences
             while sequences.next - (oldest := sequences.oldest()) >= SESSION_WINDOW:
-                deadline.sleep(MIN_BACKOFF_S)
+                await deadline.pause(MIN_BACKOFF_S)
                 deadline.check()
             stamp = {
                 "session": sequences.session,
@@ -2815,11 +3567,13 @@ class Session:
             sequences.in_flight.add(sequences.next)
             sequences.next += 1
             return sequences, stamp
+        finally:
+            self._numbering.release()
 
-    def _open(self, deadline: Deadline) -> _Sequences:
+    async def _open(self, deadline: Deadline) -> _Sequences:
         command = {"type": "session-open", "ttlMs": SESSION_TTL_S * 1_000}
         try:
-            return _Sequences(self.apply_idempotent(command, deadline)["result"]["session"])
+            return _Sequences((await self.apply_idempotent(command, deadline))["result"]["session"])
         except ClusterError as error:
             if error.in_doubt:
                 error.details = None  # The caller's write was never sent.
@@ -2841,12 +3595,11 @@ class Change(NamedTuple):
 class Watch:
     """Yields every change once, in order, until it or its client is closed."""
 
-    def __init__(self, session: Session, query: Message, deadline: Deadline) -> None:
+    def __init__(self, session: Session, query: Message) -> None:
         self._session = session
         self._query: Message = {"op": "watch", **query}
         self._changes: deque[Change] = deque()
         self._closed = Cancellation()
-        self._poll(0, deadline)  # Fixes the starting revision before the caller goes on.
 
     def __enter__(self) -> Watch:
         return self
@@ -2862,12 +3615,13 @@ class Watch:
             raise StopIteration
         return self._changes.popleft()
 
-    def wait(self) -> bool:
+    @blocking
+    async def wait(self) -> bool:
         """Waits until `next` would not block. Returns False once the watch is closed."""
         deadline = self._session.deadline(None, self._closed)
         while not self._changes and not deadline.cancelled:
             try:
-                self._poll(POLL_MS, deadline)
+                await self._poll(POLL_MS, deadline)
             except ClusterError:
                 if not deadline.cancelled:
                     raise
@@ -2877,9 +3631,9 @@ class Watch:
         """Ends the iteration. Any thread may call it."""
         self._closed.set()
 
-    def _poll(self, wait_ms: int, deadline: Deadline) -> None:
+    async def _poll(self, wait_ms: int, deadline: Deadline) -> None:
         query = {**self._query, "waitMs": wait_ms}
-        answer = self._session.request(query, deadline)
+        answer = await self._session.request(query, deadline)
         self._query.update(fromRevision=answer["nextRevision"], skip=answer.get("skip", 0))
         for event in answer["events"]:
             self._changes.append(
@@ -2943,17 +3697,19 @@ class KV:
     def __init__(self, session: Callable[[], Session]) -> None:
         self._session = session
 
-    def __call__(self, op: str, **fields: Any) -> Message:
+    @blocking
+    async def __call__(self, op: str, **fields: Any) -> Message:
         """Sends one raw request of the protocol, without retries: `kv("get", key="color")`."""
         session = self._session()
         call = {"type": "call", "service": "muster.kv", "body": {"op": op, **fields}}
         deadline = session.deadline(5 + fields.get("waitMs", 0) / 1_000)
-        answer: Message = session.connector.ask(call, deadline)
+        answer: Message = await session.connector.ask(call, deadline)
         if not answer["ok"]:
             raise error_from(answer["error"])
         return answer
 
-    def get(
+    @blocking
+    async def get(
         self,
         key: str,
         *,
@@ -2964,10 +3720,11 @@ class KV:
         """Returns the entry, or None. A `stale` read needs no quorum and may be out of date."""
         session = self._session()
         query = without_none(op="get", key=key, revision=revision, stale=stale)
-        found = session.request(query, session.deadline(timeout))["result"]["entry"]
+        found = (await session.request(query, session.deadline(timeout)))["result"]["entry"]
         return _entry_from(found) if found else None
 
-    def list(
+    @blocking
+    async def list(
         self,
         prefix: str = "",
         *,
@@ -2981,25 +3738,28 @@ class KV:
         query = without_none(op="list", prefix=prefix, revision=revision, stale=stale)
         entries: builtins.list[Entry] = []
         while True:
-            page = session.request(query, deadline)
+            page = await session.request(query, deadline)
             entries.extend(map(_entry_from, page["result"]["entries"]))
             if not page["result"]["more"]:
                 return entries
             query = {"revision": page["revision"], **query, "after": entries[-1].key}
 
-    def put(
+    @blocking
+    async def put(
         self, key: str, value: Any, *, lease: int | None = None, timeout: float = STATE_TIMEOUT_S
     ) -> int:
         """Writes a key and returns the revision. With a lease's id, the key ends with the lease."""
-        return int(self._apply(Op.put(key, value, lease=lease), timeout)["revision"])
+        return int((await self._apply(Op.put(key, value, lease=lease), timeout))["revision"])
 
-    def delete(
+    @blocking
+    async def delete(
         self, key: str | None = None, *, prefix: str | None = None, timeout: float = STATE_TIMEOUT_S
     ) -> int:
         """Deletes a key, or all keys with a prefix, and returns how many there were."""
-        return int(self._apply(Op.delete(key, prefix=prefix), timeout)["result"]["deleted"])
+        return int((await self._apply(Op.delete(key, prefix=prefix), timeout))["result"]["deleted"])
 
-    def compare_and_set(
+    @blocking
+    async def compare_and_set(
         self,
         key: str,
         value: Any,
@@ -3014,9 +3774,10 @@ class KV:
             raise TypeError("Pass either revision or expected")
         expect = {"value": expected} if revision is None else {"revision": revision}
         command = {**Op.put(key, value, lease=lease), "type": "cas", "expect": expect}
-        return bool(self._apply(command, timeout)["result"]["succeeded"])
+        return bool((await self._apply(command, timeout))["result"]["succeeded"])
 
-    def transaction(
+    @blocking
+    async def transaction(
         self,
         compare: Iterable[Compare] = (),
         then: Iterable[Message] = (),
@@ -3027,12 +3788,13 @@ class KV:
         """Atomically runs `then` if all conditions hold, and `otherwise` if not."""
         conditions = [condition._asdict() for condition in compare]
         command = {"type": "transaction", "if": conditions, "then": [*then], "else": [*otherwise]}
-        answer = self._apply(command, timeout)
+        answer = await self._apply(command, timeout)
         outcome, revision = answer["result"], answer["revision"]
         results = [_operation_result(result, revision) for result in outcome["results"]]
         return TransactionResult(outcome["succeeded"], revision, results)
 
-    def watch(
+    @blocking
+    async def watch(
         self,
         key: str | None = None,
         *,
@@ -3043,11 +3805,13 @@ class KV:
         """Watches from now on, or from a revision. `timeout` covers only the start."""
         session = self._session()
         query = {**_key_or_prefix(key, prefix), **without_none(fromRevision=from_revision)}
-        return Watch(session, query, session.deadline(timeout))
+        watch = Watch(session, query)
+        await watch._poll(0, session.deadline(timeout))  # Fixes the starting revision.
+        return watch
 
-    def _apply(self, command: Message, timeout: float) -> Message:
+    async def _apply(self, command: Message, timeout: float) -> Message:
         session = self._session()
-        return session.apply(command, session.deadline(timeout))
+        return await session.apply(command, session.deadline(timeout))
 
 
 def _key_or_prefix(key: str | None, prefix: str | None) -> Message:
@@ -3670,7 +4434,7 @@ class SteppedJob(Protocol):
     checkpoint: Any
     cancelled: Expiry
 
-    def save(self, checkpoint: Any) -> None: ...
+    async def _save_checkpoint(self, checkpoint: Any) -> None: ...
 
 
 class Signal(NamedTuple):
@@ -3702,8 +4466,8 @@ class StepDriver:
             self._stop_iteration = error
             raise
 
-    async def send(self, request: Callable[[], T]) -> T:
-        return request()
+    async def send(self, request: Coroutine[Any, Any, T]) -> T:
+        return complete(request)
 
     async def meet_branches(self, have_arrived: Callable[[], bool]) -> None:
         # Another branch may never arrive, as when this one holds a semaphore that it needs.
@@ -3757,15 +4521,20 @@ class JobSteps:
     def has_failed_to_compensate(self) -> bool:
         return self.is_cancelled and self._calls.root.has_just_failed
 
-    def load(self) -> None:
-        """Reads all records, before the handler starts."""
-        if "workflow" not in self._job.message:
-            return
+    @property
+    def has_unmoved_steps(self) -> bool:
+        """Whether `finish` has anything to store."""
+        return self._is_recording and bool(self._passed)
+
+    async def load(self) -> None:
+        """Reads all records of a delivery with `workflow`, before the handler starts."""
         page = workflow = self._job.message["workflow"]
         self._records.add(workflow["records"])
         while page["next"] is not None:
-            with self._storing("steps"):
-                page = self._writer.send({"op": "steps", "id": self._job.id, "from": page["next"]})
+            async with self._storing("steps"):
+                page = await self._writer.send(
+                    {"op": "steps", "id": self._job.id, "from": page["next"]}
+                )
             self._records.add(page["records"])
         self._read_saved_names()
         self._read_checkpoint_notes()
@@ -3793,7 +4562,6 @@ class JobSteps:
             self._prepare_wait(name)
         call, main = self._recall(name, "step")
         key, recorded, is_inner = call.slot.key, call.recorded, call.scope.outer is not None
-        save_notes = partial(self._store, call, self.save_notes)
         if main is not None or key in self._saved():
             outcome = main or {"value": self._pass(key)}
             if not outcome.get("error"):  # The value may belong to a later call of the name.
@@ -3801,7 +4569,7 @@ class JobSteps:
             if (
                 is_inner and self._calls.notes.unsaved
             ):  # An earlier version saved it without a note.
-                await driver.send(save_notes)
+                await driver.send(self._store(call, self.save_notes()))
             return self._value_of(call, outcome)
         backoffs = self._records.backoffs.get(recorded, [])
         is_pausing = bool(backoffs) and not self._records.outcomes_of(backoffs[-1])
@@ -3814,7 +4582,7 @@ class JobSteps:
             self._run.block({"type": "recorded", "index": backoffs[-1]["index"]})
         with self._run.busy():
             if self._calls.notes.unsaved:
-                await driver.send(save_notes)
+                await driver.send(self._store(call, self.save_notes()))
             started_at, attempt = steady_time(), len(backoffs) + 1
             record: Message = {"type": "step", "name": recorded}
             scope = StepScope(self._calls, call)
@@ -3822,8 +4590,7 @@ class JobSteps:
                 value = record["value"] = await self._call(driver, scope, action)
                 if self._owes_cancellation:  # This run may never reach the latest record now.
                     self._replays_until = None
-                save = partial(self._save_step, key, value)
-                if not self._is_recording and await driver.send(save):
+                if not self._is_recording and await driver.send(self._save_step(key, value)):
                     return self._value_of(call, {"value": self._pass(key)})
             except BaseException as error:
                 if self._is_workflow and isinstance(error, Exception):
@@ -3843,7 +4610,7 @@ class JobSteps:
             record["durationMs"] = round((steady_time() - started_at) * 1_000)
             if attempt > 1:
                 record["attempts"] = attempt
-            await driver.send(partial(self._store, call, partial(self._append, [record])))
+            await driver.send(self._store(call, self._append([record])))
             if "error" not in record:
                 await self._warn_if_replaced(driver, call)
             return self._value_of(call, json_copy(record))
@@ -3869,18 +4636,18 @@ class JobSteps:
             for child in ended
         ]
 
-    def log(self, message: object) -> None:
+    async def log(self, message: object) -> None:
         if (self._replays_until is None or self._has_run_step) and not self._run.is_over:
             try:
-                self._writer.record(log=[clip(str(message), LOG_LINE_CHARACTERS)])
+                await self._writer.record(log=[clip(str(message), LOG_LINE_CHARACTERS)])
             except ClusterError as error:
-                self._holder.report(error)
+                await self._holder.report(error)
 
-    def finish(self) -> None:
+    async def finish(self) -> None:
         """Stores what remains to be stored once the handler has ended."""
-        if self._is_recording:
-            with suppress(Suspended), self._storing("step"):
-                self._append([])
+        with suppress(Suspended):
+            async with self._storing("step"):
+                await self._append([])
 
     def unfinished_compensation(self) -> ClusterError | None:
         """Returns the error of a handler that ends with CANCELLED, unless it ends as cancelled."""
@@ -3894,7 +4661,7 @@ class JobSteps:
             f"muster queue retry {self._job.queue} {self._job.id} --from {name}",
         )
 
-    def retract_failures(self, error: object) -> None:
+    async def retract_failures(self, error: object) -> None:
         """The handler gives up this attempt, so the next retries the steps that it failed on."""
         if self._run.ending is not None or self._writer.is_settled:
             return
@@ -3906,15 +4673,15 @@ class JobSteps:
             elif self._interrupted is None:
                 self._calls.failures.retract_latest(self._calls.root)
         try:
-            self.save_notes()
+            await self.save_notes()
         except ClusterError as refusal:  # The next attempt fails in the same way, and tries again.
-            self._holder.report(refusal)
+            await self._holder.report(refusal)
         except TypeError:  # The handler has replaced the checkpoint, and so the notes.
             pass
 
-    def save_notes(self) -> None:
+    async def save_notes(self) -> None:
         """Stores the new notes. After an abort there are none: it may have caused a failure."""
-        with self._writer.mutex:
+        async with self._writer.turn:
             with self._run.changed:
                 notes, self._calls.notes.unsaved = self._calls.notes.unsaved, {}
             if not notes or self._job.cancelled.is_set() or self._run.refusal is not None:
@@ -3922,11 +4689,11 @@ class JobSteps:
             keyed = {NUMBERED_STEP + name: value for name, value in notes.items()}
             merged = {**self._saved(), **keyed}
             kept = {k: v for k, v in merged.items() if v is not None or k not in keyed}
-            if not self._is_recording and self._save(kept):
+            if not self._is_recording and await self._save(kept):
                 return self._passed.extend(keyed)
             records = [{"type": "step", "name": k, "value": v} for k, v in notes.items()]
             for start in range(0, len(records), WRITE_NOTES):
-                self._append(records[start : start + WRITE_NOTES])
+                await self._append(records[start : start + WRITE_NOTES])
 
     def failure_of(self, what: str, error: Exception) -> BaseException:
         """Returns what fails the attempt after a write or a park was refused."""
@@ -3960,7 +4727,7 @@ class JobSteps:
             "twice. The handler did not recognize the saved error: use only the error's class and "
             "its numbers and strings"
         )
-        await driver.send(partial(self._holder.report, ClusterError("BAD_REQUEST", text)))
+        await driver.send(self._holder.report(ClusterError("BAD_REQUEST", text)))
 
     async def _wait(self, driver: StepDriver, name: str, wait: Message) -> list[Message]:
         self._prepare_wait(name)
@@ -3977,7 +4744,7 @@ class JobSteps:
         with self._run.busy():
             self._run.check_live()
             if main is None and wait["type"] == "children":
-                main = await driver.send(partial(self._spawn, recorded, wait["jobs"]))
+                main = await driver.send(self._spawn(recorded, wait["jobs"]))
             if main is None:
                 self._run.block({**wait, "name": recorded})
             self._run.block({"type": "recorded", "index": main["index"]})
@@ -4017,7 +4784,7 @@ class JobSteps:
             await driver.meet_branches(
                 lambda: len(self._cancelling) >= self._run.branches or not self._owes_cancellation
             )
-            await driver.send(self._store_cancellation)
+            await driver.send(self._store_cancellation())
         raise self._cancellation(call, kind)
 
     def _cancellation(self, call: StepCall, kind: str) -> ClusterError:
@@ -4054,11 +4821,11 @@ class JobSteps:
         if NUMBERED_STEP + name in self._saved():
             self._passed.append(NUMBERED_STEP + name)
 
-    def _store_cancellation(self) -> None:
-        with self._writer.mutex, self._storing("step"):
+    async def _store_cancellation(self) -> None:
+        async with self._writer.turn, self._storing("step"):
             self._run.check_live()
             names = [name for name in self._cancelling if name not in self._records.cancelled]
-            self._append([{"type": "cancelled", "name": name} for name in names])
+            await self._append([{"type": "cancelled", "name": name} for name in names])
             self._records.cancelled.update(names)
             self._owes_cancellation, self._has_run_step = False, True
             self._run.notify()
@@ -4071,18 +4838,18 @@ class JobSteps:
             return {}
         raise TypeError("Steps need a checkpoint that is a dict")
 
-    def _save_step(self, key: str, value: Any) -> bool:
-        with self._writer.mutex:
+    async def _save_step(self, key: str, value: Any) -> bool:
+        async with self._writer.turn:
             saved = self._saved()
             if len(saved) > CHECKPOINT_KEYS and len(json.dumps(saved)) > CHECKPOINT_CHARACTERS:
                 self._is_recording = True
                 return False
-            return self._save({**saved, key: value, STEPS_MARK: True})
+            return await self._save({**saved, key: value, STEPS_MARK: True})
 
-    def _save(self, checkpoint: Message) -> bool:
+    async def _save(self, checkpoint: Message) -> bool:
         """Replaces the checkpoint, unless that is too large."""
         try:
-            self._job.save(checkpoint)
+            await self._job._save_checkpoint(checkpoint)
         except ClusterError as error:
             if error.code not in ("TOO_LARGE", "BAD_REQUEST"):
                 self._run.refusal = error
@@ -4097,13 +4864,13 @@ class JobSteps:
         self._passed.append(key)
         return value
 
-    def _store(self, call: StepCall, write: Callable[[], None]) -> None:
+    async def _store(self, call: StepCall, write: Awaitable[None]) -> None:
         """If that is refused, a workflow's run ends. In another run, no later step runs."""
         if self._is_workflow:
-            with self._storing("step"):
-                return write()
+            async with self._storing("step"):
+                return await write
         try:
-            write()
+            await write
         except Exception as error:
             with self._run.changed:
                 self._calls.failures.save(call, error)
@@ -4113,9 +4880,9 @@ class JobSteps:
             self._run.refusal = self.failure_of("step", error)
             raise self._run.refusal from None
 
-    def _append(self, records: list[Message]) -> None:
+    async def _append(self, records: list[Message]) -> None:
         """Stores records, after moving the steps that this run has passed out of the checkpoint."""
-        with self._writer.mutex:
+        async with self._writer.turn:
             while self._passed:
                 keys, rest = self._passed[:WRITE_RECORDS], dict(self._saved())
                 del self._passed[: len(keys)]
@@ -4126,29 +4893,29 @@ class JobSteps:
                 ]
                 if moved:
                     rest.pop(STEPS_MARK, None)
-                    self._writer.record(steps=moved, checkpoint=rest)
+                    await self._writer.record(steps=moved, checkpoint=rest)
                     self._job.checkpoint = rest
             if records:
-                self._writer.record(steps=records)
+                await self._writer.record(steps=records)
 
-    def _spawn(self, name: str, jobs: list[Message]) -> Message:
-        with self._writer.mutex:
-            with self._storing("step"):
-                self.save_notes()
-                self._append([])
-            with self._storing("children"):
+    async def _spawn(self, name: str, jobs: list[Message]) -> Message:
+        async with self._writer.turn:
+            async with self._storing("step"):
+                await self.save_notes()
+                await self._append([])
+            async with self._storing("children"):
                 request = {"op": "spawn", **self._writer.next_write(), "name": name, "jobs": jobs}
-                return self._writer.send(request, self._job.traceparent)
+                return await self._writer.send(request, self._job.traceparent)
 
-    @contextmanager
-    def _storing(self, what: str) -> Iterator[None]:
+    @asynccontextmanager
+    async def _storing(self, what: str) -> AsyncIterator[None]:
         """An error of storage ends the run, and never reaches the handler."""
         try:
             yield
         except Exception as error:
             code = code_of(error)
             if isinstance(error, ClusterError) and code == "QUEUE_FULL":
-                self._holder.report(error)
+                await self._holder.report(error)
                 self._run.stop({"action": "release", "delayMs": NO_ROOM_DELAY_MS})
             elif code in ("CANCELLED", "NOT_HELD"):
                 self._run.stop({"action": "release"})
@@ -4162,6 +4929,9 @@ def _wait_ms(what: str, seconds: float) -> int:
     if not seconds <= MAX_WAIT_S:
         raise ValueError(f"Invalid {what} {seconds}: expected at most {MAX_WAIT_S} s (366 days)")
     return milliseconds(max(0, seconds)) or 0
+
+
+SETTLEMENT_DEPTH = 4  # Its level in a message.
 
 
 class NewJob(NamedTuple):
@@ -4219,7 +4989,9 @@ class Job:
         self._holder = holder
         self._writer = JobWriter(self.token, holder, self.cancelled)
         self._is_timed_out = False
-        self._settler: threading.Thread | None = None  # Set once the handler has ended.
+        self._settler: threading.Thread | None = None  # Set while `_conclude` runs.
+        self._failure: BaseException | None = None
+        self._has_succeeded = False
         self._state = JobRun(self.cancelled)
         self._steps = JobSteps(self, holder, self._writer, self._state)
 
@@ -4264,23 +5036,24 @@ class Job:
         """
         return self._state.parallel(branches)
 
-    def log(self, message: object) -> None:
+    @blocking
+    async def log(self, message: object) -> None:
         """Adds a line to its log, which keeps the last 16 KiB. Does nothing during replay."""
-        self._steps.log(message)
+        await self._steps.log(message)
 
-    def save(self, checkpoint: Any) -> None:
+    @blocking
+    async def save(self, checkpoint: Any) -> None:
         """Replaces the checkpoint, which later attempts receive."""
-        with self._writer.mutex:
-            with self._storing("checkpoint"):
-                self._save(checkpoint=checkpoint)
-            self.checkpoint = json_copy(checkpoint)
+        await self._save_checkpoint(checkpoint)
 
-    def progress(self, progress: Any) -> None:
+    @blocking
+    async def progress(self, progress: Any) -> None:
         """Reports progress, for `Queue.job` to show."""
         with self._storing("progress"):
-            self._save(progress=progress)
+            await self._save(progress=progress)
 
-    def done(
+    @blocking
+    async def done(
         self,
         result: Any = None,
         *,
@@ -4296,25 +5069,30 @@ class Job:
         }
         with self._storing("result"):
             if any(then.values()):
-                self._end({"op": "complete", "token": self.token, "result": result, "then": then})
+                await self._end(
+                    {"op": "complete", "token": self.token, "result": result, "then": then}
+                )
             else:
-                self._settle(action="done", result=result)
+                await self._settle(action="done", result=result)
 
-    def fail(self, error: object = "The handler failed") -> None:
+    @blocking
+    async def fail(self, error: object = "The handler failed") -> None:
         """Fails this attempt."""
-        self._steps.retract_failures(error)
-        self._settle(action="fail", error=job_error_text(error))
+        await self._steps.retract_failures(error)
+        await self._settle(action="fail", error=job_error_text(error))
 
-    def dead(self, error: object = "The handler rejected the job") -> None:
+    @blocking
+    async def dead(self, error: object = "The handler rejected the job") -> None:
         """Gives up without further attempts."""
-        self._steps.retract_failures(error)
+        await self._steps.retract_failures(error)
         action = "fail" if self._steps.has_failed_to_compensate else "dead"
-        self._settle(action=action, error=job_error_text(error))
+        await self._settle(action=action, error=job_error_text(error))
 
-    def release(self, delay: float = 0) -> None:
+    @blocking
+    async def release(self, delay: float = 0) -> None:
         """Returns it to the queue without counting an attempt."""
-        self._steps.retract_failures(None)
-        self._settle(action="release", delayMs=milliseconds(delay))
+        await self._steps.retract_failures(None)
+        await self._settle(action="release", delayMs=milliseconds(delay))
 
     def _abort(self, is_timeout: bool = False) -> None:
         if not self._is_aborted:
@@ -4323,37 +5101,71 @@ class Job:
             self._on_abort()
             self._state.notify()
 
-    def _run(
-        self, handler: Callable[[Job], Any], on_failure: Callable[[BaseException, Job], object]
-    ) -> None:
-        result = None
-        failure: BaseException | None = None
-        try:
-            self._steps.load()
-            result = handler(self)
-            if inspect.iscoroutine(result):
-                result.close()
-                raise TypeError("The handler returned a coroutine: declare it with async def")
-        except BaseException as error:
-            failure = error
+    def _call(self, handler: Callable[[Job], Any]) -> Any:
+        if "workflow" in self.message:
+            complete(self._steps.load())
+        result = handler(self)
+        if inspect.iscoroutine(result):
+            result.close()
+            raise TypeError("The handler returned a coroutine: declare it with async def")
+        return result
+
+    @property
+    def _ends_at_once(self) -> bool:
+        """Whether `_end_run` will not block."""
+        return not self._state.running and not self._steps.has_unmoved_steps
+
+    def _end_run(self, failure: BaseException | None) -> None:
+        """Follows the handler, and decides whether the run has failed."""
         self._state.finish(has_failed=failure is not None)
-        if not self._writer.is_settled:
-            self._steps.finish()
+        if self._steps.has_unmoved_steps and not self._writer.is_settled:
+            complete(self._steps.finish())
         self._state.close()
         ending = self._state.ending
-        self._settler = threading.current_thread()
         if isinstance(ending, BaseException):
             failure = ending
         elif ending:
             failure = None
         elif failure is not None and self._steps.is_compensating and _is_cancellation(failure):
             failure = self._steps.unfinished_compensation()
+        self._failure = failure
         # A handler that returns after an abort may have left its work unfinished.
-        if failure is None and not self.cancelled.is_set() and not self._writer.is_settled:
+        self._has_succeeded = failure is None and not self.cancelled.is_set()
+
+    def _shared_settlement(self, result: Any) -> bytes | None:
+        """Returns the settlement of a job that is simply done. Others need `_conclude`."""
+        writer = self._writer
+        if (
+            not self._has_succeeded
+            or self._state.ending
+            or writer.is_settled
+            or not writer.turn.is_free
+        ):
+            return None
+        try:
+            done = {"token": self.token, "action": "done", "result": result}
+            return encode_part(done, SETTLEMENT_DEPTH)
+        except Exception:
+            return None
+
+    def _conclude(self, result: Any, on_failure: Callable[[BaseException, Job], object]) -> None:
+        """Settles the job with requests of its own, after `_end_run`."""
+        self._settler = threading.current_thread()
+        try:
+            self._settle_run(result, on_failure)
+        finally:
+            self._settler = None  # The thread goes on to other work.
+
+    def _settle_run(self, result: Any, on_failure: Callable[[BaseException, Job], object]) -> None:
+        failure, ending = self._failure, self._state.ending
+        if self._has_succeeded and not self._writer.is_settled:
             try:
-                if isinstance(ending, dict) and ending["action"] == "park":
-                    self._steps.save_notes()
-                self._settle(**ending) if isinstance(ending, dict) else self.done(result)
+                if isinstance(ending, dict):
+                    if ending["action"] == "park":
+                        complete(self._steps.save_notes())
+                    complete(self._settle(**ending))
+                else:
+                    self.done(result)
             except Exception as error:
                 failure = self._steps.failure_of("waits", error) if ending else error
         if self._writer.is_settled:
@@ -4385,25 +5197,31 @@ class Job:
     def _job_fields(self, jobs: Iterable[NewJob]) -> list[Message]:
         return [{"queue": self.queue, **job_fields(job)} for job in jobs]
 
-    def _save(self, **fields: Any) -> None:
-        with self._writer.mutex:
+    async def _save_checkpoint(self, checkpoint: Any) -> None:
+        async with self._writer.turn:
+            with self._storing("checkpoint"):
+                await self._save(checkpoint=checkpoint)
+            self.checkpoint = json_copy(checkpoint)
+
+    async def _save(self, **fields: Any) -> None:
+        async with self._writer.turn:
             self._check_unsuspended()
-            self._holder.send({"op": "save", **self._writer.next_write(), **fields})
+            await self._holder.send({"op": "save", **self._writer.next_write(), **fields})
 
     def _check_unsuspended(self) -> None:
         if self._state.ending is not None and threading.current_thread() is not self._settler:
             raise Suspended
 
-    def _settle(self, **fields: Any) -> None:
-        self._end({"op": "settle", "settle": [{"token": self.token, **fields}]})
+    async def _settle(self, **fields: Any) -> None:
+        await self._end({"op": "settle", "settle": [{"token": self.token, **fields}]})
 
-    def _end(self, request: Message) -> None:
-        with self._writer.mutex:
+    async def _end(self, request: Message) -> None:
+        async with self._writer.turn:
             self._check_unsuspended()
             if self._writer.is_settled:
                 raise ClusterError("NOT_HELD", f"Job {self.id} was already settled")
             try:
-                if refused := self._holder.send(request, self.traceparent).get("refused"):
+                if refused := (await self._holder.send(request, self.traceparent)).get("refused"):
                     raise error_from(refused[self.token])
             except ClusterError as error:
                 # `settled` means that an attempt whose reply was lost took effect.
@@ -4418,6 +5236,9 @@ def _is_cancellation(error: BaseException) -> bool:
     return code_of(error) == "CANCELLED"
 
 
+if TYPE_CHECKING:
+    from asyncio import Task
+
 QUIET_TURNS = 16  # Of the event loop, in which other tasks may begin their next steps.
 
 
@@ -4428,8 +5249,8 @@ class AsyncStepDriver(StepDriver):
         value = action()
         return await value if inspect.isawaitable(value) else value
 
-    async def send(self, request: Callable[[], T]) -> T:
-        return await in_thread(request)
+    async def send(self, request: Coroutine[Any, Any, T]) -> T:
+        return await in_task(request)
 
     async def meet_branches(self, have_arrived: Callable[[], bool]) -> None:
         await _let_tasks_run()
@@ -4446,18 +5267,34 @@ class AsyncJob:
         self.group = job.group
         self._driver = AsyncStepDriver(job._state)
         self._is_unwinding = False
-        self.save, self.progress, self.done, self.fail, self.dead, self.release = (
-            _awaitable(job._state, job.save),
-            _awaitable(job._state, job.progress),
-            _awaitable(job._state, job.done),
-            _awaitable(job._state, job.fail),
-            _awaitable(job._state, job.dead),
-            _awaitable(job._state, job.release),
-        )
 
     @property
     def checkpoint(self) -> Any:
         return self._job.checkpoint
+
+    async def save(self, checkpoint: Any) -> None:
+        """See `Job.save`."""
+        await self._write(self._job.save, checkpoint)
+
+    async def progress(self, progress: Any) -> None:
+        """See `Job.progress`."""
+        await self._write(self._job.progress, progress)
+
+    async def done(self, *args: Any, **kwargs: Any) -> None:
+        """See `Job.done`."""
+        await self._write(self._job.done, *args, **kwargs)
+
+    async def fail(self, *args: Any, **kwargs: Any) -> None:
+        """See `Job.fail`."""
+        await self._write(self._job.fail, *args, **kwargs)
+
+    async def dead(self, *args: Any, **kwargs: Any) -> None:
+        """See `Job.dead`."""
+        await self._write(self._job.dead, *args, **kwargs)
+
+    async def release(self, delay: float = 0) -> None:
+        """See `Job.release`."""
+        await self._write(self._job.release, delay)
 
     async def step(
         self,
@@ -4489,7 +5326,16 @@ class AsyncJob:
     async def log(self, message: object) -> None:
         """See `Job.log`."""
         with self._job._state.busy():
-            await in_thread(lambda: self._job.log(message))
+            await in_task(self._job._steps.log(message))
+
+    async def _write(self, method: Callable[..., None], *args: Any, **kwargs: Any) -> None:
+        import asyncio
+
+        try:
+            with self._job._state.busy():  # The job must not park: the task will go on after this.
+                await in_task(operation_of(method)(*args, **kwargs))
+        except Suspended:
+            raise asyncio.CancelledError from None
 
     async def _complete(self, operation: Awaitable[T]) -> T:
         try:
@@ -4546,34 +5392,51 @@ async def _let_tasks_run() -> None:
         await asyncio.sleep(0)
 
 
-def _awaitable(run: JobRun, method: Callable[..., None]) -> Callable[..., Awaitable[None]]:
-    async def call(*args: Any, **kwargs: Any) -> None:
+class AsyncJobHandler:
+    """Runs each job in a task. The job stays held until that task has ended."""
+
+    def __init__(
+        self, handler: Callable[[AsyncJob], Awaitable[Any]], runner: CoroutineRunner
+    ) -> None:
+        self._handler, self._runner = handler, runner
+
+    def start(self, jobs: list[Job], on_end: Callable[[Job, Outcome], object]) -> None:
+        """Any thread may call it. `on_end` must not block."""
+        unstarted = jobs[:]
+        running: set[Job] = set()
+
+        def release_unstarted(outcome: Outcome) -> None:
+            for job in unstarted:  # The event loop has ended.
+                job._abort()
+                on_end(job, outcome)
+
+        def end(job: Job, task: Task[Outcome]) -> None:
+            running.remove(job)
+            job._on_abort = lambda: None
+            if not task.cancelled() and task.exception():  # Ctrl-C is no failure of the job.
+                job._abort()
+            on_end(job, outcome_of_task(task))
+
+        async def run() -> None:
+            import asyncio
+
+            tasks = [self._start_task(job, end) for job in unstarted]
+            running.update(unstarted)
+            unstarted.clear()
+            try:
+                await asyncio.wait(tasks)
+            except asyncio.CancelledError:  # The event loop is shutting down: that is no failure.
+                for job in running:
+                    job._on_abort = lambda: None
+                    job._abort()
+
+        self._runner.start(run, release_unstarted)
+
+    def _start_task(self, job: Job, end: Callable[[Job, Task[Outcome]], None]) -> Task[Outcome]:
         import asyncio
 
-        try:
-            with run.busy():  # The job must not park: the task will go on after this.
-                await in_thread(lambda: method(*args, **kwargs))
-        except Suspended:
-            raise asyncio.CancelledError from None
-
-    return call
-
-
-def blocking_job_handler(
-    handler: Callable[[AsyncJob], Awaitable[Any]], runner: CoroutineRunner
-) -> Callable[[Job], Any]:
-    """Returns a handler that waits for the task to end, so that the job stays held until then."""
-    import asyncio
-
-    async def handle(job: Job) -> Any:
-        try:
-            result = handler(AsyncJob(job))
-            return await result if inspect.isawaitable(result) else result
-        finally:
-            job._state.has_handler_ended = True
-
-    async def run(job: Job) -> Any:
-        task = asyncio.create_task(captured(handle(job)))
+        task = asyncio.create_task(captured(partial(self._handle, job)))
+        task.add_done_callback(partial(end, job))
 
         def cancel() -> None:
             with suppress(RuntimeError):  # The loop is closed.
@@ -4582,14 +5445,16 @@ def blocking_job_handler(
         job._on_abort = cancel
         if job.cancelled.is_set():
             task.cancel()
-        try:
-            await asyncio.wait([task])
-        except asyncio.CancelledError:  # The event loop is shutting down: that is no failure.
-            job._on_abort = lambda: None
-            job._abort()
-        return (await task).result()
+        return task
 
-    return lambda job: runner.run(run(job), Cancellation())
+    async def _handle(self, job: Job) -> Any:
+        try:
+            if "workflow" in job.message:
+                await in_task(job._steps.load())
+            result = self._handler(AsyncJob(job))
+            return await result if inspect.isawaitable(result) else result
+        finally:
+            job._state.has_handler_ended = True
 
 
 class Event(NamedTuple):
@@ -4615,8 +5480,9 @@ class Subscription:
         self._closed = Cancellation()
         self._lifetime = Deadline(None, self._closed, session.closed)
         self._items: deque[Event | Lost] = deque()
-        self._reading = threading.Lock()
-        self._stream: Stream | None = self._open()
+        self._waiting = OperationMutex()
+        self._reading = threading.Lock()  # Makes taking a chunk and adding its items one step.
+        self._stream: Stream | None = None
 
     def __enter__(self) -> Subscription:
         return self
@@ -4639,9 +5505,9 @@ class Subscription:
         """The events that had arrived and were unread when it was closed; 0 until then."""
         if not self._lifetime.cancelled:
             return 0
-        with self._reading, suppress(ClusterError, StopIteration):
-            while self._stream:  # It is closed, so this does not block.
-                self._read()
+        with suppress(ClusterError):
+            while (stream := self._stream) and self._take_chunk(stream):
+                pass
         return sum(1 if isinstance(item, Event) else item.events or 0 for item in self._items)
 
     def close(self) -> None:
@@ -4650,42 +5516,59 @@ class Subscription:
         if stream := self._stream:
             stream.close()
 
-    def wait(self) -> bool:
+    @blocking
+    async def wait(self) -> bool:
         """Waits until `next` would not block. Returns False once closed."""
-        with self._reading:
-            while not self._items and not self._lifetime.cancelled:
-                try:
-                    self._read()
-                except ClusterError as error:
-                    if not error.retryable and not self._lifetime.cancelled:
-                        raise
-                    if self._stream is None:
-                        self._lifetime.sleep(MAX_BACKOFF_S)
-                    self._stream = None
+        if not self._items:
+            await self._waiting.acquire(Deadline(None, task_cancellation.get()))
+            try:
+                while not self._items and not self._lifetime.cancelled:
+                    await self._read()
+            finally:
+                self._waiting.release()
         return not self._lifetime.cancelled
 
-    def _read(self) -> None:
-        if self._stream is None:
-            self._stream = self._open()
-            self._items.append(Lost(None))
-            return
-        for item in next(self._stream):
-            if "topic" in item:
-                topic, traceparent = item["topic"], item.get("traceparent")
-                self._items.extend(Event(topic, body, traceparent) for body in item["bodies"])
-            else:
-                self._items.append(Lost(item["lost"]))
+    async def _read(self) -> None:
+        try:
+            if self._stream is None:
+                await self._open()
+                self._items.append(Lost(None))
+            elif not self._take_chunk(self._stream):
+                await self._stream._end.wait(self._stream._end.is_readable)
+        except ClusterError as error:
+            if not error.retryable and not self._lifetime.cancelled:
+                raise
+            if self._stream is None:
+                await self._lifetime.pause(MAX_BACKOFF_S)
+            self._stream = None
 
-    def _open(self) -> Stream:
+    def _take_chunk(self, stream: Stream) -> bool:
+        with self._reading:
+            chunk = stream._end.try_receive(_subscription_ended)
+            for item in chunk["body"] if chunk else ():
+                if "topic" in item:
+                    topic, traceparent = item["topic"], item.get("traceparent")
+                    self._items.extend([Event(topic, body, traceparent) for body in item["bodies"]])
+                else:
+                    self._items.append(Lost(item["lost"]))
+        return chunk is not None
+
+    async def _open(self) -> Subscription:
         self._session.deadline(None).check()
         call = {"type": "call", "service": "muster.subscribe", "body": self._request, "idle": 0}
-        stream = self._session.connector.stream(call, self._lifetime)
+        stream = await self._session.connector.stream(call, self._lifetime)
         try:
-            self.pattern = next(stream)["subscribed"]
+            while not (chunk := stream._end.try_receive(_subscription_ended)):
+                await stream._end.wait(stream._end.is_readable)
         except BaseException:
             stream.close()
             raise
-        return stream
+        self.pattern, self._stream = chunk["body"]["subscribed"], stream
+        return self
+
+
+def _subscription_ended() -> ClusterError:
+    return ClusterError("UNREACHABLE", "The member ended the subscription", True)
 
 
 class AsyncSubscription:
@@ -4704,11 +5587,12 @@ class AsyncSubscription:
         return self
 
     async def __anext__(self) -> Event | Lost:
-        is_ready = bool(self._subscription._items) or await in_thread(self._subscription.wait)
-        item = next(self._subscription, None) if is_ready else None
-        if item is None:
-            raise StopAsyncIteration
-        return item
+        subscription = self._subscription
+        while not subscription._lifetime.cancelled:
+            if subscription._items:
+                return subscription._items.popleft()
+            await in_task(operation_of(subscription.wait)())
+        raise StopAsyncIteration
 
 
 LEASE_TTL_S = 10.0
@@ -4722,17 +5606,14 @@ class Lease:
     is later, so the holder gives up first.
     """
 
-    def __init__(self, session: Session, ttl: float, deadline: Deadline) -> None:
-        if not 0.5 <= ttl <= 86_400:
-            raise ValueError(f"Invalid ttl {ttl}: it must be 0.5 to 86400 seconds")
+    def __init__(self, session: Session, id: int, ttl: float, asked_at: float) -> None:
+        self.id = id
         self.ttl = ttl
         self.lost = Expiry()  # Set on loss, not on `revoke`.
         self.ended = Cancellation()  # Set on either.
         self._session = session
         self._failure = "it was not renewed in time"
-        self._renewed_at = steady_time()
-        grant = {"type": "lease-grant", "ttlMs": round(ttl * 1_000)}
-        self.id: int = session.apply(grant, deadline.narrow(self._remaining))["result"]["lease"]
+        self._renewed_at = asked_at
         self.lost.is_due = lambda: self._remaining <= 0 and not self.ended.is_set()
         session.on_close.add(self._on_client_close)
         spawn(self._keep_alive)
@@ -4760,12 +5641,13 @@ class Lease:
             reason = "this process is a fork" if self._session.is_inherited else self._failure
             raise ClusterError("LEASE_NOT_FOUND", f"Lease {self.id} is not held: {reason}")
 
-    def revoke(self) -> bool:
+    @blocking
+    async def revoke(self) -> bool:
         """Ends the lease. Returns whether the cluster confirmed that; if not, it expires."""
         if self._session.is_inherited or self.ended.is_set():
             return False
         self._end("it was revoked")
-        return self._send_revoke(Deadline(CLEANUP_S))
+        return await self._send_revoke(Deadline(CLEANUP_S))
 
     @property
     def _remaining(self) -> float:
@@ -4784,19 +5666,18 @@ class Lease:
 
     def _on_client_close(self, deadline: Deadline) -> None:
         self._lose("the client was closed")
-        self._send_revoke(deadline)
+        complete(self._send_revoke(deadline))
 
-    def _send_revoke(self, deadline: Deadline) -> bool:
+    async def _send_revoke(self, deadline: Deadline) -> bool:
         try:
-            self._session.apply({"type": "lease-revoke", "lease": self.id}, deadline)
+            await self._session.apply({"type": "lease-revoke", "lease": self.id}, deadline)
         except ClusterError:
             return False
         return True
 
     def _keep_alive(self) -> None:
         while not self.ended.wait(self._renewed_at + self.ttl / 3 - steady_time()):
-            # In another thread, so that a blocked DNS lookup or write cannot delay the notice.
-            spawn(self._renew).join(self._remaining)
+            self._renew()
             if self._remaining <= 0:
                 self._lose("it was not renewed in time")
 
@@ -4805,7 +5686,7 @@ class Lease:
         command = {"type": "keep-alive", "leases": [self.id]}
         deadline = Deadline(self._remaining, self.ended, self._session.closed)
         try:
-            answer = self._session.apply_idempotent(command, deadline)
+            answer = complete(self._session.apply_idempotent(command, deadline))
         except ClusterError as error:
             self._lose(f"it could not be renewed ({error})")
             return
@@ -4813,6 +5694,15 @@ class Lease:
             self._lose("it has ended in the cluster")
         elif self.held:
             self._renewed_at = sent_at
+
+
+async def grant_lease(session: Session, ttl: float, deadline: Deadline) -> Lease:
+    if not 0.5 <= ttl <= 86_400:
+        raise ValueError(f"Invalid ttl {ttl}: it must be 0.5 to 86400 seconds")
+    asked_at = steady_time()
+    grant = {"type": "lease-grant", "ttlMs": round(ttl * 1_000)}
+    answer = await session.apply(grant, deadline.narrow(ttl - LEASE_MARGIN_S))
+    return Lease(session, answer["result"]["lease"], ttl, asked_at)
 
 
 class Lock:
@@ -4841,16 +5731,18 @@ class Lock:
         return self.lease.revoke()
 
 
-def acquire_lock(session: Session, name: str, ttl: float, wait: bool, deadline: Deadline) -> Lock:
-    lease = Lease(session, ttl, deadline)
+async def acquire_lock(
+    session: Session, name: str, ttl: float, wait: bool, deadline: Deadline
+) -> Lock:
+    lease = await grant_lease(session, ttl, deadline)
     try:
-        token = _claim(session, name, lease.id, wait, deadline.narrow(math.inf, lease.lost))
+        token = await _claim(session, name, lease.id, wait, deadline.narrow(math.inf, lease.lost))
         lease.check()
         return Lock(name, token, lease)
     except BaseException as error:
         if lease.lost.is_set() and not deadline.cancelled:
             lease.check()
-        lease.revoke()  # Gives up the place in the queue.
+        await operation_of(lease.revoke)()  # Gives up the place in the queue.
         if isinstance(error, ClusterError) and error.code == "TIMEOUT":
             raise ClusterError(
                 "TIMEOUT", f'Timed out waiting for the lock "{name}"', True
@@ -4858,10 +5750,10 @@ def acquire_lock(session: Session, name: str, ttl: float, wait: bool, deadline: 
         raise
 
 
-def _claim(session: Session, name: str, lease: int, wait: bool, deadline: Deadline) -> int:
+async def _claim(session: Session, name: str, lease: int, wait: bool, deadline: Deadline) -> int:
     command = {"type": "lock-acquire", "name": name, "lease": lease, "wait": wait}
     while True:
-        answer = session.apply(command, deadline)
+        answer = await session.apply(command, deadline)
         claim = answer["result"]
         if claim["state"] == "held":
             return int(claim["token"])
@@ -4869,24 +5761,26 @@ def _claim(session: Session, name: str, lease: int, wait: bool, deadline: Deadli
             raise ClusterError(
                 "LOCKED", f'The lock "{name}" is held', True, {"holder": claim["holder"]}
             )
-        _await_change(session, claim["key"], answer["revision"] + 1, deadline)
+        await _await_change(session, claim["key"], answer["revision"] + 1, deadline)
 
 
-def _await_change(session: Session, key: str, revision: int, deadline: Deadline) -> None:
+async def _await_change(session: Session, key: str, revision: int, deadline: Deadline) -> None:
     query = {"op": "watch", "key": key, "fromRevision": revision, "waitMs": POLL_MS}
     try:
-        while not (answer := session.request(query, deadline))["events"]:
+        while not (answer := await session.request(query, deadline))["events"]:
             query["fromRevision"] = answer["nextRevision"]
     except ClusterError as error:
         if error.code != "COMPACTED":
             raise
 
 
-QUEUE_SERVICE = "muster.queue"
+BATCH_JOBS = 1_000  # The most in one request, and that one consumer holds.
 HEARTBEAT_S = 1.0  # Also the time until a running job hears of its cancellation.
 TAKE_WAIT_MS = 5_000  # Also how long a lost reply can go unnoticed.
 CONSUMER_MARGIN_S = 0.2  # The most that a stall of the master takes from a lease.
 ABORT_GRACE_S = 1.0  # For aborted handlers at shutdown. Then their jobs are released anyway.
+GATHER_S = 0.002  # The longest that a take waits for the other jobs of the last take to end.
+SETTLEMENT_BYTES = 262_144  # In one request, unless the first alone is larger.
 
 
 def _call_back(name: str, callback: Callable[..., object], *arguments: object) -> None:
@@ -4906,7 +5800,7 @@ class JobWorker:
         self,
         session: Session,
         queue: str,
-        handler: Callable[[Job], Any],
+        handler: Callable[[Job], Any] | AsyncJobHandler,
         concurrency: int,
         on_error: Callable[[ClusterError], object],
         on_failure: Callable[[BaseException, Job], object],
@@ -4931,25 +5825,32 @@ class JobWorker:
         finally:
             self._stop(Deadline(drain))
 
-    def wait_for_slots(self, deadline: Deadline) -> int:
+    @property
+    def free_slots(self) -> int:
+        return self._concurrency - sum(each.running for each in self.consumers.copy())
+
+    def wait_for_slots(self, deadline: Deadline) -> None:
         while True:
             self.slot_freed.clear()
             deadline.check()
-            if free := self._concurrency - sum(len(each.jobs) for each in self.consumers.copy()):
-                return free
+            if self.free_slots:
+                return
             deadline.narrow(math.inf, self.slot_freed).sleep(math.inf)
 
-    def send(self, deadline: Deadline, request: Message, traceparent: str | None = None) -> Message:
+    @blocking
+    async def send(
+        self, deadline: Deadline, request: Message, traceparent: str | None = None
+    ) -> Message:
         """Retries a request until the deadline, and reports an outage now and then."""
-        body = {**request, "queue": self.queue}
+        body = request if "queue" in request else {**request, "queue": self.queue}
         while True:
             try:
                 attempts = deadline.narrow(STATE_TIMEOUT_S)
-                return self.session.request(body, attempts, QUEUE_SERVICE, traceparent=traceparent)
+                return await self.session.request(body, attempts, QUEUE_SERVICE, traceparent)
             except ClusterError as error:
                 if not error.retryable or not deadline.remaining:
                     raise
-                self.report(error)
+                await threaded(partial(self.report, error))
 
     def _stop(self, drained: Deadline) -> None:
         consumers = self.consumers.copy()
@@ -4970,7 +5871,8 @@ class Consumer:
     def __init__(self, worker: JobWorker, deadline: Deadline) -> None:
         sent_at = steady_time()
         opened = worker.send(deadline, {"op": "open"})
-        self.jobs: dict[str, Job] = {}
+        self.jobs: dict[str, Job] = {}  # Until they are settled.
+        self.running = 0  # Those of them that occupy a slot.
         self.ended = Cancellation()
         self._worker = worker
         self._id: str = opened["consumer"]
@@ -4978,18 +5880,25 @@ class Consumer:
         self._held_until = sent_at + self._lease_s
         self._retired = Cancellation()
         self._reason: ClusterError | None = None
-        self._changed = threading.Condition()  # Guards `jobs`, `_reason` and aborts.
+        self._done: dict[str, bytes] = {}  # The settlements that are not confirmed, by token.
+        self._unsent: deque[str] = deque()  # Those of them that are in no request yet.
+        self._is_take_due = True  # Whether a take will soon carry them.
+        self._is_settling = False  # Whether a thread sends them instead.
+        self._idle = threading.Event()  # Set while no job runs.
+        self._wake_at = math.inf  # Of `_supervise`.
+        self._changed = threading.Condition()  # Guards the fields above, and aborts.
         self._closing = threading.Lock()
         worker.consumers.add(self)
         worker.session.on_close.add(self.close)
         spawn(self._send_heartbeats)
         spawn(self._supervise)
 
-    def send(self, request: Message, traceparent: str | None = None) -> Message:
-        return self._worker.send(Deadline(None, self.ended), request, traceparent)
+    async def send(self, request: Message, traceparent: str | None = None) -> Message:
+        send = operation_of(self._worker.send)
+        return await send(Deadline(None, self.ended), request, traceparent)
 
-    def report(self, error: ClusterError) -> None:
-        self._worker.report(error)
+    async def report(self, error: ClusterError) -> None:
+        await threaded(partial(self._worker.report, error))
 
     def take_jobs(self, deadline: Deadline) -> None:
         """Starts jobs until it raises the reason to stop."""
@@ -4998,10 +5907,18 @@ class Consumer:
         take["workflows"] = True  # This library reads the records of jobs.
         try:
             while True:
-                take["max"] = self._worker.wait_for_slots(deadline)
-                reply = self._worker.send(deadline, take)
-                take["cursor"] = reply["cursor"]
-                self._start(reply)
+                self._worker.wait_for_slots(deadline)
+                with self._changed:
+                    take["max"] = self._worker.free_slots
+                    batch = self._next_batch()
+                    self._is_take_due = bool(batch)  # Without settlements, this take waits.
+                if batch:
+                    reply = self._send_batch(deadline, take, batch)
+                else:
+                    reply = self._worker.send(deadline, take)
+                if reply is not None:
+                    take["cursor"] = reply["cursor"]
+                    self._start(reply)
         except ClusterError as error:
             if not deadline.cancelled:
                 self.abort(error)
@@ -5009,6 +5926,8 @@ class Consumer:
         finally:
             with self._changed:
                 self._retired.set()
+                self._is_take_due = False
+                self._settle_without_take()
                 self._changed.notify()
 
     def abort(self, reason: ClusterError) -> None:
@@ -5025,6 +5944,9 @@ class Consumer:
         with self._closing:
             if self.ended.is_set():
                 return
+            with self._changed:
+                self._unsent = deque(self._done)  # Those in flight too: they may not arrive.
+            self._settle_all(deadline)
             with suppress(ClusterError):
                 self._worker.send(deadline, {"op": "close", "consumer": self._id})
             self.ended.set()
@@ -5032,26 +5954,127 @@ class Consumer:
         self._worker.consumers.discard(self)
 
     def _start(self, reply: Message) -> None:
+        queue, handler = self._worker.queue, self._worker.handler
         with self._changed:
             self.check_lease()  # After a pause, these jobs may belong to another consumer.
-            for delivery in [] if self._reason else reply["jobs"]:
-                job = Job(self._worker.queue, delivery, reply["runTimeoutMs"] / 1_000, self)
+            self._is_take_due = True
+            deliveries = [] if self._reason else reply["jobs"]
+            jobs = [Job(queue, each, reply["runTimeoutMs"] / 1_000, self) for each in deliveries]
+            self._idle.clear()
+            for job in jobs:
                 job.cancelled.is_due = self._has_expired
-                spawn(partial(self._run, job))
                 self.jobs[job.token] = job
-            self._changed.notify()
+                self.running += 1
+                try:
+                    if not isinstance(handler, AsyncJobHandler):
+                        spawn(partial(self._run, job, handler))
+                except RuntimeError:  # There are no more threads.
+                    self._forget(job)
+                    raise
+            if jobs and isinstance(handler, AsyncJobHandler):
+                Context().run(handler.start, jobs, self._end_task)
+            if jobs and jobs[0].deadline < self._wake_at:
+                self._changed.notify()
+        if jobs:
+            self._idle.wait(GATHER_S)
 
-    def _run(self, job: Job) -> None:
+    def _run(self, job: Job, handler: Callable[[Job], Any]) -> None:
+        self._end(job, outcome_of(job._call, handler))
+
+    def _end_task(self, job: Job, outcome: Outcome) -> None:
+        """Runs on the event loop, which must not block."""
+        if outcome.error is not None or not job._ends_at_once:
+            spawn(partial(self._end, job, outcome))
+        elif not self._share(job, outcome):
+            spawn(partial(self._conclude, job, outcome.value))
+
+    def _end(self, job: Job, outcome: Outcome) -> None:
+        if not self._share(job, outcome):
+            self._conclude(job, outcome.value)
+
+    def _share(self, job: Job, outcome: Outcome) -> bool:
+        """Ends the run. Returns whether its settlement now waits for a shared request."""
+        job._end_run(outcome.error)
+        settlement = job._shared_settlement(outcome.value)
+        if settlement is None:
+            return False
+        with self._changed:
+            self._done[job.token] = settlement
+            self._unsent.append(job.token)
+            self._free_slot()
+            self._settle_without_take()
+        return True
+
+    def _conclude(self, job: Job, result: Any) -> None:
         try:
-            job._run(self._worker.handler, self._worker.report_failure)
+            job._conclude(result, self._worker.report_failure)
         except ClusterError as error:
             if not self._reason:
                 self._worker.report(error)
         finally:
             with self._changed:
-                self.jobs.pop(job.token, None)
-                self._changed.notify()
+                self._forget(job)
+
+    def _forget(self, job: Job) -> None:
+        if self.jobs.pop(job.token, None) and self._done.pop(job.token, None) is None:
+            self._free_slot()
+        if not self.jobs and self._retired.is_set():
+            self._changed.notify()
+
+    def _free_slot(self) -> None:
+        self.running -= 1
+        if not self.running:
+            self._idle.set()
+        if not self._worker.slot_freed.is_set():
             self._worker.slot_freed.set()
+
+    def _next_batch(self) -> dict[str, bytes]:
+        batch: dict[str, bytes] = {}
+        size = 0
+        while self._unsent and len(batch) < BATCH_JOBS and size < SETTLEMENT_BYTES:
+            token = self._unsent.popleft()
+            if settlement := self._done.get(token):
+                batch[token] = settlement
+                size += len(settlement)
+        return batch
+
+    def _settle_without_take(self) -> None:
+        if self._unsent and not self._is_take_due and not self._is_settling:
+            self._is_settling = True
+            spawn(partial(self._settle_all, Deadline(None, self.ended)))
+
+    def _settle_all(self, deadline: Deadline) -> None:
+        while True:
+            with self._changed:
+                batch = self._next_batch()
+                if not batch:
+                    self._is_settling = False
+                    return
+            self._send_batch(deadline, {"op": "settle"}, batch)
+
+    def _send_batch(
+        self, deadline: Deadline, request: Message, batch: dict[str, bytes]
+    ) -> Message | None:
+        """Sends settlements with a request. Returns None if that failed.
+
+        A job whose settlement is not confirmed repeats it alone, and so meets only its own error.
+        """
+        body = EncodedBody({**request, "queue": self._worker.queue}, "settle", batch.values())
+        reply = None
+        try:
+            with suppress(ClusterError):
+                reply = self._worker.send(deadline, body)
+        finally:
+            refused = batch if reply is None else reply.get("refused", ())
+            with self._changed:
+                for job in filter(None, map(self.jobs.get, batch)):
+                    if job.token in refused:
+                        result = json.loads(batch[job.token])["result"]
+                        spawn(partial(self._conclude, job, result))
+                    else:
+                        job._writer.is_settled = True
+                        self._forget(job)
+        return reply
 
     def _has_expired(self) -> bool:
         return steady_time() >= self._held_until
@@ -5073,6 +6096,7 @@ class Consumer:
                         job._abort(is_timeout=True)
                     else:
                         wake_at = min(wake_at, job.deadline)
+                self._wake_at = wake_at
                 self._changed.wait(None if self._reason else wake_at - now)
                 self.check_lease()
         self.close(Deadline(HEARTBEAT_S))
@@ -5082,7 +6106,7 @@ class Consumer:
         try:
             while not self.ended.wait(min(HEARTBEAT_S, self._lease_s / 3)):
                 sent_at = steady_time()
-                reply = self.send({"op": "heartbeat", "consumer": self._id})
+                reply = complete(self.send({"op": "heartbeat", "consumer": self._id}))
                 with self._changed:
                     self.check_lease()  # A handler may have seen it expire.
                     self._held_until = sent_at + self._lease_s
@@ -5131,7 +6155,6 @@ class SigtermDrain:
 SIGTERM_DRAIN = SigtermDrain()
 
 
-BATCH_JOBS = 1_000  # The most in one request, and that one consumer holds.
 MAX_RETRY_S = 30  # Half of the time for which the cluster remembers a request id.
 RESULT_WAIT_S = 20  # The protocol's longest poll.
 RESULT_MARGIN_S = 1  # For the reply to a poll.
@@ -5155,7 +6178,7 @@ class EnqueuedJob(NamedTuple):
     duplicate: bool
 
 
-def queue_request(
+async def queue_request(
     session: Session,
     op: str,
     timeout: float = STATE_TIMEOUT_S,
@@ -5165,7 +6188,7 @@ def queue_request(
     if op in ("put", "retry", "move", "purge", "signal", "rerun", "schedule-run"):
         fields["requestId"] = os.urandom(16).hex()
     deadline = session.deadline(min(float(timeout), MAX_RETRY_S))  # Not MUSTER_TIMEOUT.
-    return session.request(
+    return await session.request(
         without_none(op=op, **fields), deadline, QUEUE_SERVICE, traceparent=traceparent
     )
 
@@ -5182,6 +6205,10 @@ def _option_fields(options: Message) -> Message:
         else:
             fields[field] = value
     return fields
+
+
+def _is_async(handler: Callable[..., Any]) -> bool:
+    return any(map(inspect.iscoroutinefunction, (handler, type(handler).__call__)))
 
 
 def _print_error(error: ClusterError) -> None:
@@ -5202,31 +6229,38 @@ class Queue:
         self.name = name
         self._session = session
 
-    def create(self, **options: Any) -> Message:
+    @blocking
+    async def create(self, **options: Any) -> Message:
         """Creates it unless it exists with these options, such as `attempts=3, backoff=0.5`."""
-        return self._ask("create", options=_option_fields(options))
+        return await self._ask("create", options=_option_fields(options))
 
-    def alter(self, **options: Any) -> Message:
+    @blocking
+    async def alter(self, **options: Any) -> Message:
         """Changes options. None removes a limit such as `rate`, `history` or `to`."""
-        return self._ask("alter", options=_option_fields(options))
+        return await self._ask("alter", options=_option_fields(options))
 
-    def show(self) -> Message:
+    @blocking
+    async def show(self) -> Message:
         """Returns its settings and statistics."""
-        return self._ask("show")
+        return await self._ask("show")
 
-    def pause(self) -> Message:
+    @blocking
+    async def pause(self) -> Message:
         """Stops deliveries. Puts still succeed."""
-        return self._ask("pause")
+        return await self._ask("pause")
 
-    def resume(self) -> Message:
+    @blocking
+    async def resume(self) -> Message:
         """Resumes deliveries."""
-        return self._ask("resume")
+        return await self._ask("resume")
 
-    def delete(self, *, force: bool = False) -> int:
+    @blocking
+    async def delete(self, *, force: bool = False) -> int:
         """Deletes it, with its jobs only if forced, and returns their number."""
-        return int(self._ask("delete", force=force)["count"])
+        return int((await self._ask("delete", force=force))["count"])
 
-    def put(
+    @blocking
+    async def put(
         self,
         body: Any,
         *,
@@ -5235,9 +6269,18 @@ class Queue:
         **options: Any,
     ) -> EnqueuedJob:
         """Enqueues a job. The options are the fields of `NewJob`."""
-        return self.put_many([NewJob(body, **options)], timeout=timeout, traceparent=traceparent)[0]
+        job = NewJob(body, **options)
+        # A request has one trace. In PostgreSQL, an id may wait for an application's transaction.
+        if traceparent is not None or job.id is not None or job.queue is not None:
+            put_many = operation_of(self.put_many)
+            return (await put_many([job], timeout=timeout, traceparent=traceparent))[0]
+        session, timeout = self._session(), min(float(timeout), MAX_RETRY_S)
+        deadline = session.deadline(timeout)
+        enqueued = await session.puts.put(self.name, job_fields(job), timeout, deadline)
+        return EnqueuedJob(enqueued["id"], enqueued["duplicate"])
 
-    def put_many(
+    @blocking
+    async def put_many(
         self,
         jobs: Iterable[NewJob],
         *,
@@ -5249,10 +6292,11 @@ class Queue:
         for fields in batch:
             if fields.get("queue") == self.name:
                 del fields["queue"]
-        reply = self._ask("put", jobs=batch, timeout=timeout, traceparent=traceparent)
+        reply = await self._ask("put", jobs=batch, timeout=timeout, traceparent=traceparent)
         return [EnqueuedJob(job["id"], job["duplicate"]) for job in reply["jobs"]]
 
-    def result(
+    @blocking
+    async def result(
         self, id: str, *, timeout: float | None = None, cancelled: Cancellation | None = None
     ) -> Any:
         """Waits for a job's result. Raises JOB_FAILED if it is dead or cancelled."""
@@ -5262,7 +6306,7 @@ class Queue:
             wait_ms = milliseconds(min(deadline.remaining, RESULT_WAIT_S))
             poll = {"op": "result", "queue": self.name, "id": id, "waitMs": wait_ms}
             answered = session.deadline(deadline.remaining + RESULT_MARGIN_S, cancelled)
-            job = session.request(poll, answered, QUEUE_SERVICE)
+            job = await session.request(poll, answered, QUEUE_SERVICE)
             if job["state"] == "done":
                 return job["result"]
             if job["state"] in ("dead", "cancelled"):
@@ -5272,24 +6316,28 @@ class Queue:
             if not deadline.remaining:
                 raise ClusterError("TIMEOUT", f"Job {id} did not finish within {timeout} s", True)
 
-    def job(self, id: str) -> Message:
+    @blocking
+    async def job(self, id: str) -> Message:
         """Describes a job."""
-        return self._ask("job", id=id)
+        return await self._ask("job", id=id)
 
-    def steps(self, id: str) -> list[Message]:
+    @blocking
+    async def steps(self, id: str) -> list[Message]:
         """Returns all records of a job's steps and waits, in order."""
         records: list[Message] = []
         page: Message = {"next": 0}
         while page["next"] is not None:
-            page = self._ask("steps", id=id, **{"from": page["next"]})
+            page = await self._ask("steps", id=id, **{"from": page["next"]})
             records += page["records"]
         return records
 
-    def timeline(self, id: str) -> Message:
+    @blocking
+    async def timeline(self, id: str) -> Message:
         """Returns a job's attempts, log and mailbox, and why it is not running."""
-        return self._ask("timeline", id=id)
+        return await self._ask("timeline", id=id)
 
-    def signal(
+    @blocking
+    async def signal(
         self,
         id: str,
         name: str,
@@ -5299,16 +6347,18 @@ class Queue:
         timeout: float = STATE_TIMEOUT_S,
     ) -> EnqueuedJob:
         """Sends a signal for `Job.wait_for`. A repeated `signal_id` makes it a duplicate."""
-        job = self._ask(
+        job = await self._ask(
             "signal", id=id, name=name, value=value, signalId=signal_id, timeout=timeout
         )
         return EnqueuedJob(job["id"], job["duplicate"])
 
-    def rerun(self, id: str, *, from_step: str | None = None) -> str:
+    @blocking
+    async def rerun(self, id: str, *, from_step: str | None = None) -> str:
         """Runs a job again from a step, by default from its start, and returns its id."""
-        return str(self._ask("rerun", id=id, **{"from": from_step})["id"])
+        return str((await self._ask("rerun", id=id, **{"from": from_step}))["id"])
 
-    def peek(
+    @blocking
+    async def peek(
         self,
         state: str = "ready",
         *,
@@ -5319,34 +6369,38 @@ class Queue:
     ) -> Message:
         """Returns `jobs` without taking them, and `next`: the `after` of the following page."""
         since_ms = epoch_milliseconds("since", since)
-        return self._ask(
+        return await self._ask(
             "peek", state=state, limit=limit, after=after, since=since_ms, reverse=reverse or None
         )
 
-    def cancel(self, id: str, *, kill: bool = False) -> str:
+    @blocking
+    async def cancel(self, id: str, *, kill: bool = False) -> str:
         """Cancels a job and returns its state. A running job is signalled, and never retried.
 
         One with a step or wait runs again and gets one CANCELLED error, unless it is killed.
         """
-        return str(self._ask("cancel", id=id, kill=kill or None)["state"])
+        return str((await self._ask("cancel", id=id, kill=kill or None))["state"])
 
-    def retry(self, state: str | None = None, *, ids: list[str] | None = None) -> int:
+    @blocking
+    async def retry(self, state: str | None = None, *, ids: list[str] | None = None) -> int:
         """Makes dead (default) or delayed jobs ready now, and returns their number."""
-        return self._in_batches(
+        return await self._in_batches(
             "retry", state="dead" if state is None and ids is None else state, ids=ids
         )
 
-    def move(self, to: str, state: str | None = None, *, ids: list[str] | None = None) -> int:
+    @blocking
+    async def move(self, to: str, state: str | None = None, *, ids: list[str] | None = None) -> int:
         """Moves jobs to another queue, and returns their number."""
-        return self._in_batches("move", to=to, state=state, ids=ids)
+        return await self._in_batches("move", to=to, state=state, ids=ids)
 
-    def purge(self, state: str | None = None, *, ids: list[str] | None = None) -> int:
+    @blocking
+    async def purge(self, state: str | None = None, *, ids: list[str] | None = None) -> int:
         """Deletes jobs, and returns their number."""
-        return self._in_batches("purge", state=state, ids=ids)
+        return await self._in_batches("purge", state=state, ids=ids)
 
     def work(
         self,
-        handler: Callable[[Any], Any],
+        handler: Callable[[Any], Any] | AsyncJobHandler,
         concurrency: int = 1,
         cancelled: Cancellation | None = None,
         *,
@@ -5361,13 +6415,13 @@ class Queue:
         attempts go to `on_failure`. In the main thread, SIGTERM drains and raises SystemExit(0),
         unless the application handles that signal.
         """
-        if not callable(handler):
+        if not callable(handler) and not isinstance(handler, AsyncJobHandler):
             raise TypeError("The handler must be a function")
         if not 1 <= concurrency <= BATCH_JOBS:
             raise ValueError(f"Invalid concurrency {concurrency}: expected 1 to {BATCH_JOBS}")
         runner = CoroutineRunner()
-        if any(map(inspect.iscoroutinefunction, (handler, type(handler).__call__))):
-            handler = blocking_job_handler(handler, runner)
+        if callable(handler) and _is_async(handler):
+            handler = AsyncJobHandler(handler, runner)
         session = self._session()
         callbacks = runner.blocking(on_error), runner.blocking(on_failure)
         worker = JobWorker(session, self.name, handler, concurrency, *callbacks)
@@ -5375,14 +6429,14 @@ class Queue:
             deadline = session.deadline(None, cancelled).narrow(math.inf, SIGTERM_DRAIN.received)
             worker.run(deadline, drain)
 
-    def _ask(self, op: str, **fields: Any) -> Message:
-        return queue_request(self._session(), op, queue=self.name, **fields)
+    async def _ask(self, op: str, **fields: Any) -> Message:
+        return await queue_request(self._session(), op, queue=self.name, **fields)
 
-    def _in_batches(self, op: str, **fields: Any) -> int:
+    async def _in_batches(self, op: str, **fields: Any) -> int:
         """Stops at the number of jobs that it found at first, so it ends while producers go on."""
         count, total = 0, math.inf
         while count < total:
-            batch = self._ask(op, limit=min(BATCH_JOBS, total - count), **fields)
+            batch = await self._ask(op, limit=min(BATCH_JOBS, total - count), **fields)
             count += batch["count"]
             total = min(total, count + batch["remaining"])
         return count
@@ -5395,36 +6449,44 @@ class Schedule:
         self.name = name
         self._session = session
 
-    def set(self, queue: str, body: Any = None, **options: Any) -> Message:
+    @blocking
+    async def set(self, queue: str, body: Any = None, **options: Any) -> Message:
         """Creates or replaces it. Setting the same timing again keeps its next run.
 
         Options: `cron` with `time_zone`, or `every` in seconds; `missed`, `overlap`, `priority`.
         """
-        return self._ask("set", options={"queue": queue, "body": body, **_option_fields(options)})
+        return await self._ask(
+            "set", options={"queue": queue, "body": body, **_option_fields(options)}
+        )
 
-    def show(self) -> Message:
+    @blocking
+    async def show(self) -> Message:
         """Returns its definition and history."""
-        return self._ask("show")
+        return await self._ask("show")
 
-    def run(self) -> EnqueuedJob:
+    @blocking
+    async def run(self) -> EnqueuedJob:
         """Enqueues its job now."""
-        job = self._ask("run")
+        job = await self._ask("run")
         return EnqueuedJob(job["id"], job["duplicate"])
 
-    def pause(self) -> Message:
+    @blocking
+    async def pause(self) -> Message:
         """Stops it."""
-        return self._ask("pause")
+        return await self._ask("pause")
 
-    def resume(self) -> Message:
+    @blocking
+    async def resume(self) -> Message:
         """Restarts it from now."""
-        return self._ask("resume")
+        return await self._ask("resume")
 
-    def remove(self) -> None:
+    @blocking
+    async def remove(self) -> None:
         """Deletes it."""
-        self._ask("remove")
+        await self._ask("remove")
 
-    def _ask(self, op: str, **fields: Any) -> Message:
-        return queue_request(self._session(), f"schedule-{op}", name=self.name, **fields)
+    async def _ask(self, op: str, **fields: Any) -> Message:
+        return await queue_request(self._session(), f"schedule-{op}", name=self.name, **fields)
 
 
 TX_TIMEOUT_S = 30.0  # The default, and the longest wait for a decision.
@@ -5452,14 +6514,15 @@ class Transaction:
         self._effects: dict[str, list[Message]] = {}
         self._is_open = True
 
-    def call(self, service: str, body: Any = None, timeout: float = 5, **options: Any) -> Any:
+    @blocking
+    async def call(self, service: str, body: Any = None, timeout: float = 5, **options: Any) -> Any:
         """Like `Client.call`. If a call starts and fails, the transaction cannot commit."""
         check_call_options(options, "cancelled")
         deadline = self._session.deadline(timeout, options.pop("cancelled", None))
         message = {**self._defaults, "service": service, "body": body, **options}
         with (self._calls if message["tx"] else CallTracker()).track(service):
             self._check_open()
-            return self._session.connector.ask(message, deadline)
+            return await self._session.connector.ask(message, deadline)
 
     def compare(self, condition: Compare) -> None:
         """Commits only if this condition on a key holds at the decision."""
@@ -5520,7 +6583,7 @@ class AsyncTransaction:
 
         async def run() -> Any:
             with tracked:
-                return await in_thread(lambda: self._tx.call(service, body, timeout, **options))
+                return await in_task(operation_of(self._tx.call)(service, body, timeout, **options))
 
         return run()
 
@@ -5534,7 +6597,7 @@ def run_transaction(
 ) -> Committed:
     def ask(op: str, deadline: Deadline, **fields: Any) -> Message:
         request = without_none(op=op, **fields)
-        return session.request(request, deadline, "muster.tx", traceparent=traceparent)
+        return complete(session.request(request, deadline, "muster.tx", traceparent))
 
     def abort(error: BaseException) -> Message:
         """Changes no decision, so its reply also tells what became of a failed commit request."""
@@ -5666,7 +6729,14 @@ class Services(Dict[str, Callable[[Any, Call], Any]]):
             signature.bind(*[None] * count)
         except TypeError:
             raise TypeError(f'The handler of "{name}" must take (body) or (body, call)') from None
-        self[name] = lambda *arguments: function(*arguments[:count])
+
+        def handle(*arguments: Any) -> Any:
+            return function(*arguments[:count])
+
+        async def ahandle(*arguments: Any) -> Any:
+            return await handle(*arguments)
+
+        self[name] = ahandle if inspect.iscoroutinefunction(function) else handle
         return function
 
 
@@ -5681,7 +6751,12 @@ def blocking_handlers(handlers: Handlers, runner: CoroutineRunner) -> Handlers:
             result = run_async_generator(result, call)
         return runner.run(result, call.cancelled) if inspect.iscoroutine(result) else result
 
-    return {name: functools.partial(handle, handler) for name, handler in handlers.items()}
+    def adapt(handler: Callable[[Any, Call], Any]) -> Callable[[Any, Call], Any]:
+        if inspect.iscoroutinefunction(handler):
+            return AsyncHandler(handler, runner)
+        return functools.partial(handle, handler)
+
+    return {name: adapt(handler) for name, handler in handlers.items()}
 
 
 class Worker:
@@ -5713,7 +6788,7 @@ class Worker:
             self._node.handlers.pop(name, None)
 
     def _ask(self, request: str, name: str) -> None:
-        self._node.ask({"type": request, "services": [name]}, Deadline(None))
+        complete(self._node.ask({"type": request, "services": [name]}, Deadline(None)))
 
 
 def serve(
@@ -5790,12 +6865,16 @@ class Client:
         self.close()
 
     def close(self) -> None:
-        """Cancels operations, releases locks and leases, and disconnects. Later use reconnects."""
+        """Sends queued events, cancels operations, releases locks and leases, and disconnects.
+
+        Later use reconnects.
+        """
         session = self._sessions.pop(os.getpid(), None)
         if session:
             session.close()
 
-    def call(
+    @blocking
+    async def call(
         self, service: str, body: Any = None, timeout: float = CALL_TIMEOUT_S, **options: Any
     ) -> Any:
         """Calls a service and returns the reply. The client never sends a call twice.
@@ -5806,9 +6885,12 @@ class Client:
         check_call_options(options, "cancelled")
         cancelled = options.pop("cancelled", None)
         message = {"type": "call", "service": service, "body": body, **options}
-        return self.ask({**self._session().call_fields, **message}, timeout, cancelled)
+        session = self._session()
+        deadline = session.deadline(timeout, cancelled)
+        return await session.connector.ask({**session.call_fields, **message}, deadline)
 
-    def stream(
+    @blocking
+    async def stream(
         self, service: str, body: Any = None, timeout: float | None = None, **options: Any
     ) -> Stream:
         """Calls a service as a stream.
@@ -5820,29 +6902,49 @@ class Client:
         session = self._session()
         deadline = session.deadline(timeout, options.pop("cancelled", None))
         message = {"type": "call", "service": service, "body": body, **options}
-        return session.connector.stream({**session.call_fields, **message}, deadline)
+        return await session.connector.stream({**session.call_fields, **message}, deadline)
 
-    def publish(
-        self, topic: str, body: Any = None, *, wait: bool = False, timeout: float = 5
+    @blocking
+    async def publish(
+        self, topic: str, body: Any = None, *, wait: bool = False, timeout: float = CALL_TIMEOUT_S
     ) -> None:
         """Publishes an event. A subscriber that is too far behind loses it.
 
         Returns when bound queues have stored it, and with `wait` when subscribers have room.
         """
-        self.call("muster.publish", publication(topic, body, wait), timeout)
+        session = self._session()
+        deadline = session.deadline(timeout)
+        await session.publisher.wait_for_answers(deadline)
+        call = {"type": "call", "service": "muster.publish", "body": publication(topic, body, wait)}
+        await session.connector.ask({**session.call_fields, **call}, deadline)
 
-    def subscribe(self, pattern: str, *, group: str | None = None) -> Subscription:
+    def publish_nowait(self, topic: str, body: Any = None) -> None:
+        """Queues an event, and waits only while 16 MiB are unsent. `flush` raises its failure."""
+        session = self._session()
+        if not session.publisher.has_room:
+            complete(session.publisher.wait_for_room(session.deadline(None)))
+        session.publisher.add(topic, body)
+
+    @blocking
+    async def flush(self) -> None:
+        """Waits for the events of `publish_nowait`. Raises if any failed since the last flush."""
+        await self._session().publisher.flush(Deadline(None, task_cancellation.get()))
+
+    @blocking
+    async def subscribe(self, pattern: str, *, group: str | None = None) -> Subscription:
         """Subscribes to a pattern. Subscribers with the same `group` share the events."""
-        return Subscription(self._session(), {"pattern": pattern, "group": group})
+        return await Subscription(self._session(), {"pattern": pattern, "group": group})._open()
 
-    def notifications(self) -> Subscription:
+    @blocking
+    async def notifications(self) -> Subscription:
         """Subscribes to what the handlers of this client's later calls send to `call.client`."""
         session = self._session()
-        subscription = Subscription(session, {"inbox": os.urandom(16).hex()})
+        subscription = await Subscription(session, {"inbox": os.urandom(16).hex()})._open()
         session.call_fields["inbox"] = subscription.pattern
         return subscription
 
-    def ask(
+    @blocking
+    async def ask(
         self,
         message: Message,
         timeout: float = CALL_TIMEOUT_S,
@@ -5850,14 +6952,16 @@ class Client:
     ) -> Any:
         """Sends any request of docs/reference/protocol.md and returns its answer."""
         session = self._session()
-        return session.connector.ask(message, session.deadline(timeout, cancelled))
+        return await session.connector.ask(message, session.deadline(timeout, cancelled))
 
-    def lease(self, ttl: float = LEASE_TTL_S, *, timeout: float = STATE_TIMEOUT_S) -> Lease:
+    @blocking
+    async def lease(self, ttl: float = LEASE_TTL_S, *, timeout: float = STATE_TIMEOUT_S) -> Lease:
         """Grants a lease that outlives this process by at most `ttl` seconds."""
         session = self._session()
-        return Lease(session, ttl, session.deadline(timeout))
+        return await grant_lease(session, ttl, session.deadline(timeout))
 
-    def lock(
+    @blocking
+    async def lock(
         self,
         name: str,
         *,
@@ -5868,29 +6972,31 @@ class Client:
     ) -> Lock:
         """Acquires a lock, in order of arrival. With `wait=False`, raises LOCKED if it is held."""
         session = self._session()
-        return acquire_lock(session, name, ttl, wait, session.deadline(timeout, cancelled))
+        return await acquire_lock(session, name, ttl, wait, session.deadline(timeout, cancelled))
 
     def queue(self, name: str) -> Queue:
         """Returns a handle for a queue. Nothing is sent yet."""
         return Queue(self._session, name)
 
-    def queues(self) -> list[Message]:
+    @blocking
+    async def queues(self) -> list[Message]:
         """Describes all queues."""
-        return self._listing("list", "queues")
+        return await self._listing("list", "queues")
 
     def schedule(self, name: str) -> Schedule:
         """Returns a handle for a schedule. Nothing is sent yet."""
         return Schedule(self._session, name)
 
-    def schedules(self) -> list[Message]:
+    @blocking
+    async def schedules(self) -> list[Message]:
         """Describes all schedules, without their bodies."""
-        return self._listing("schedule-list", "schedules")
+        return await self._listing("schedule-list", "schedules")
 
-    def _listing(self, op: str, field: str) -> list[Message]:
+    async def _listing(self, op: str, field: str) -> list[Message]:
         items: list[Message] = []
         page: Message = {"next": ""}
         while "next" in page:
-            page = queue_request(self._session(), op, after=page["next"])
+            page = await queue_request(self._session(), op, after=page["next"])
             items += page[field]
         return items
 
@@ -5908,10 +7014,16 @@ class Client:
         """
         return run_transaction(self._session(), work, timeout, idempotency_id, traceparent)
 
-    def members(self, **after: str) -> list[Message]:
+    @blocking
+    async def members(self, **after: str) -> list[Message]:
         """Returns the members of the cluster."""
-        page = self.ask({"type": "members", **after})
-        return [*page["members"], *(self.members(after=page["next"]) if "next" in page else [])]
+        members: list[Message] = []
+        while True:
+            page = await operation_of(self.ask)({"type": "members", **after})
+            members += page["members"]
+            if "next" not in page:
+                return members
+            after = {"after": page["next"]}
 
     def watch(self) -> Iterator[Message]:
         """Yields the members, then each cluster event. For keys, use `kv.watch`."""
@@ -5964,7 +7076,7 @@ class Client:
         finally:
             if peer:
                 with suppress(ClusterError):  # The member may be gone.
-                    peer.ask({"type": "withdraw"}, Deadline(MAX_CALL_S))
+                    complete(peer.ask({"type": "withdraw"}, Deadline(MAX_CALL_S)))
                 peer.close()
 
     def _session(self) -> Session:
@@ -5981,7 +7093,9 @@ if TYPE_CHECKING:
 
     P = ParamSpec("P")
 
-ASYNC_OPERATIONS = 256  # In flight per client, a thread each. Further ones wait their turn.
+ASYNC_OPERATIONS = (
+    256  # In flight per client, as a node limits them too. Further ones wait their turn.
+)
 
 
 class AsyncAdapter:
@@ -5998,7 +7112,7 @@ class AsyncAdapter:
             slots = self._slots.get(loop) or asyncio.Semaphore(ASYNC_OPERATIONS)
             self._slots = {loop: slots}  # A semaphore works on one loop only.
             async with slots:
-                return await in_thread(lambda: method(*args, **kwargs))
+                return await in_task(operation_of(method)(*args, **kwargs))
 
         run.__doc__ = method.__doc__
         return run
@@ -6015,10 +7129,12 @@ class AsyncWatch:
         return self
 
     async def __anext__(self) -> Change:
-        change = next(self._watch, None) if await in_thread(self._watch.wait) else None
-        if change is None:
+        watch = self._watch
+        if not watch._changes and not await in_task(operation_of(watch.wait)()):
             raise StopAsyncIteration
-        return change
+        if watch._session.deadline(None, watch._closed).cancelled:
+            raise StopAsyncIteration
+        return watch._changes.popleft()
 
 
 class AsyncKV:
@@ -6056,7 +7172,11 @@ class AsyncLease:
     async def wait_lost(self) -> bool:
         """Waits for the end: returns True on loss, False if the block was left first."""
         ended = self._lease.ended
-        await in_thread(lambda: Deadline(None, ended, task_cancellation.get()).sleep(math.inf))
+
+        async def wait() -> None:
+            await Deadline(None, ended, task_cancellation.get()).pause(math.inf)
+
+        await in_task(wait())
         return self._lease.lost.is_set()
 
 
@@ -6101,7 +7221,7 @@ class AsyncQueue:
 
     async def result(self, id: str, *, timeout: float | None = None) -> Any:
         """See `Queue.result`."""
-        return await in_thread(lambda: self._queue.result(id, timeout=timeout))
+        return await in_task(operation_of(self._queue.result)(id, timeout=timeout))
 
     async def work(
         self, handler: Callable[[AsyncJob], Awaitable[Any]], concurrency: int = 1, **options: Any
@@ -6110,7 +7230,7 @@ class AsyncQueue:
         import asyncio
 
         runner = CoroutineRunner(asyncio.get_running_loop())
-        bound = blocking_job_handler(handler, runner)
+        bound = AsyncJobHandler(handler, runner)
         for name in options.keys() & {"on_error", "on_failure"}:
             options[name] = runner.blocking(options[name])
         with SIGTERM_DRAIN.handling():
@@ -6138,6 +7258,7 @@ class AsyncClient:
         adapt = self._adapt = AsyncAdapter()
         self.call = adapt(self._client.call)
         self.publish = adapt(self._client.publish)
+        self.flush = adapt(self._client.flush)
         self.members = adapt(self._client.members)
         self.queues = adapt(self._client.queues)
         self.schedules = adapt(self._client.schedules)
@@ -6153,13 +7274,21 @@ class AsyncClient:
         """See `Client.close`."""
         await in_thread(self._client.close)
 
+    def publish_nowait(self, topic: str, body: Any = None) -> None:
+        """See `Client.publish_nowait`. Instead of waiting for room, it raises OVERLOADED."""
+        publisher = self._client._session().publisher
+        if not publisher.has_room:
+            reason = f'Cannot publish on "{topic}": too many events are unsent; await flush()'
+            raise ClusterError("OVERLOADED", reason, True, started=False)
+        publisher.add(topic, body)
+
     @asynccontextmanager
     async def stream(
         self, service: str, body: Any = None, timeout: float | None = None, **options: Any
     ) -> AsyncIterator[AsyncStream]:
         """Keeps a stream open for the block; see `Client.stream`."""
-        with await in_thread(
-            lambda: self._client.stream(service, body, timeout, **options), Stream.close
+        with await in_task(
+            operation_of(self._client.stream)(service, body, timeout, **options), Stream.close
         ) as stream:
             yield AsyncStream(stream)
 
@@ -6168,26 +7297,28 @@ class AsyncClient:
         self, pattern: str, *, group: str | None = None
     ) -> AsyncIterator[AsyncSubscription]:
         """Subscribes for the block; see `Client.subscribe`."""
-        with await in_thread(
-            lambda: self._client.subscribe(pattern, group=group), Subscription.close
+        with await in_task(
+            operation_of(self._client.subscribe)(pattern, group=group), Subscription.close
         ) as subscription:
             yield AsyncSubscription(subscription)
 
     @asynccontextmanager
     async def notifications(self) -> AsyncIterator[AsyncSubscription]:
         """Receives notifications for the block; see `Client.notifications`."""
-        with await in_thread(self._client.notifications, Subscription.close) as subscription:
+        with await in_task(
+            operation_of(self._client.notifications)(), Subscription.close
+        ) as subscription:
             yield AsyncSubscription(subscription)
 
     @asynccontextmanager
     async def lease(self, ttl: float = LEASE_TTL_S) -> AsyncIterator[AsyncLease]:
         """Holds a lease for the block; see `Client.lease`."""
-        lease = await in_thread(lambda: self._client.lease(ttl), Lease.revoke)
+        lease = await in_task(operation_of(self._client.lease)(ttl), Lease.revoke)
         try:
             yield AsyncLease(lease)
             lease.check()
         finally:
-            await in_thread(lease.revoke)
+            await in_task(operation_of(lease.revoke)())
 
     @asynccontextmanager
     async def lock(
@@ -6199,14 +7330,14 @@ class AsyncClient:
         timeout: float | None = None,
     ) -> AsyncIterator[AsyncLock]:
         """Holds a lock for the block; see `Client.lock`."""
-        lock = await in_thread(
-            lambda: self._client.lock(name, ttl=ttl, wait=wait, timeout=timeout), Lock.release
+        lock = await in_task(
+            operation_of(self._client.lock)(name, ttl=ttl, wait=wait, timeout=timeout), Lock.release
         )
         try:
             yield AsyncLock(lock)
             lock.lease.check()
         finally:
-            await in_thread(lock.release)
+            await in_task(operation_of(lock.lease.revoke)())
 
     def queue(self, name: str) -> AsyncQueue:
         """See `Client.queue`."""
@@ -6377,7 +7508,11 @@ class ServiceContract(Generic[Body, Result]):
             def handle(body: Any, call: Call) -> Any:
                 return _then(function(self._body.parse(body, "BAD_REQUEST"), call), finish)
 
-            return services.service(self.name)(handle)
+            async def ahandle(body: Any, call: Call) -> Any:
+                return await handle(body, call)
+
+            is_async = inspect.iscoroutinefunction(function)
+            return services.service(self.name)(ahandle if is_async else handle)
 
         return register
 

@@ -3,7 +3,7 @@ import { outputOf } from "../support/output_of.ts";
 import { ALL_CASES, testLibrary, testWith } from "./conformance.ts";
 import { CLIENTS, LIBRARY } from "../support/clients/language.ts";
 import { foundSecured, tokenFor } from "./secured_node.ts";
-import { BLOCKING_CASES, PYTHON_CASES, WORKFLOW_CASES } from "./workflow_cases.ts";
+import { BLOCKING_CASES, PYTHON_CASES } from "./workflow_cases.ts";
 
 const PYTHONPATH = `${CLIENTS}python`;
 
@@ -14,7 +14,7 @@ testLibrary({ ...DRIVER, name: "Python", env: { PYTHONPATH } }, {
   ...BLOCKING_CASES,
   ...PYTHON_CASES,
 });
-testLibrary({ ...DRIVER, name: "asyncio", env: { PYTHONPATH, ASYNCIO: "1" } }, WORKFLOW_CASES);
+testLibrary({ ...DRIVER, name: "asyncio", env: { PYTHONPATH, ASYNCIO: "1" } });
 
 testWith(["python3"], "the Python library works with threads, forks and asyncio", async (cwd) => {
   await using cluster = new LocalCluster();

@@ -1,6 +1,5 @@
 """The Python driver of library_cases.ts."""
 
-import asyncio
 import json
 import os
 import sys
@@ -11,7 +10,12 @@ from queue_driver import is_set_after_freeze, queue_operations
 
 import muster
 
-client = muster.Client(*sys.argv[1:])
+if "ASYNCIO" in os.environ:
+    from async_driver import AwaitedClient as Client
+else:
+    from muster import Client
+
+client = Client(*sys.argv[1:])
 kv = client.kv
 leases, locks = {}, {}
 printing = threading.Lock()
@@ -45,17 +49,18 @@ def lock(name, ttl_ms, wait_ms=None):
 
 
 def publish_and_exit(topic, count):
-    """Publishes the first half with the blocking client, and the rest with asyncio."""
-
-    async def publish_rest():
-        async with muster.AsyncClient(*sys.argv[1:]) as other:
-            for number in range(count // 2, count):
-                await other.publish(topic, number)
-            os._exit(0)
-
-    for number in range(count // 2):
+    for number in range(count):
         client.publish(topic, number)
-    asyncio.run(publish_rest())
+    os._exit(0)
+
+
+def publish_queued(events, then):
+    for topic, body in events[:-1] if then == "publish" else events:
+        client.publish_nowait(topic, body)
+    if then == "close":
+        client.close()
+        os._exit(0)
+    return client.publish(*events[-1]) if then == "publish" else client.flush()
 
 
 OPERATIONS = {
@@ -79,6 +84,7 @@ OPERATIONS = {
     "unsendable": lambda kind: kv.put("unsendable", {"nan": float("nan"), "huge": 2**53 + 1}[kind]),
     "publish": client.publish,
     "publish-and-exit": publish_and_exit,
+    "publish-queued": publish_queued,
     "close": client.close,
 }
 

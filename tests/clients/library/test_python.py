@@ -2,6 +2,7 @@
 
 import asyncio
 import io
+import json
 import os
 import pickle
 import random
@@ -9,17 +10,33 @@ import resource
 import ssl
 import subprocess
 import sys
+import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, redirect_stderr, suppress
+from contextvars import ContextVar
 from hashlib import sha256
 from unittest import mock
 
 import muster
+from muster._codec import _is_deeper, encode
 from muster._config import parse_address
 from muster._tls import public_key_of
 
 ADDRESS = os.environ["MUSTER_CLUSTERIP"]
+
+PUBLISHER = """
+import atexit, multiprocessing, muster
+client = muster.Client()
+def publish(first):
+    for number in range(first, first + 3000):
+        client.publish_nowait("exit", number)
+child = multiprocessing.get_context("fork").Process(target=publish, args=(0,))
+child.start()
+child.join()
+publish(3000)
+atexit.register(publish, 6000)
+"""
 
 
 class Blocking(unittest.TestCase):
@@ -114,6 +131,13 @@ class Blocking(unittest.TestCase):
         for value in (2**53, 10**18, 1e30, "9007199254740993", "__proto__", [[]] * 100):
             self.assertEqual(self.client.call("echo", value), value)
 
+    def test_a_process_that_exits_normally_sends_its_queued_events(self):
+        with self.client.subscribe("exit") as events:
+            subprocess.run([sys.executable, "-Bc", PUBLISHER], timeout=60, check=True)
+            self.client.publish("exit", "end")
+            heard = list(iter(lambda: next(events).body, "end"))
+        self.assertEqual(heard, list(range(9000)))
+
     def test_a_wrong_token_is_reported_and_not_retried(self):
         wrong = os.environ["MUSTER_TOKEN"][:-40] + "0" * 40
         for token, code in ((wrong, "TOKEN_INVALID"), ("", "SECURED")):
@@ -163,9 +187,52 @@ class Async(unittest.IsolatedAsyncioTestCase):
             asyncio.run(main())
             self.assertEqual(queue.job(job.id)["failures"], 0)
 
-    async def test_more_calls_than_threads(self):
+    async def test_operations_and_async_handlers_occupy_no_threads(self):
+        queue, everyone, before = self.client.queue("many"), asyncio.Event(), set()
+        await queue.create()
+        await queue.put_many(muster.NewJob(n) for n in range(100))
+        before.update(threading.enumerate())
+        arrived = []
+
+        async def meet(*_):
+            arrived.append(len(set(threading.enumerate()) - before))
+            if len(arrived) == 100:
+                everyone.set()
+            await everyone.wait()
+
+        working = asyncio.create_task(queue.work(lambda job: job.step("meet", meet), 100))
         replies = await asyncio.gather(*(self.client.call("echo", n, 60) for n in range(300)))
         self.assertEqual(replies, list(range(300)))
+        await asyncio.wait_for(everyone.wait(), 30)
+        self.assertLess(max(arrived), 10)
+        working.cancel()
+        await asyncio.wait([working])
+        self.assertEqual((await queue.show())["counts"]["running"], 0)
+
+    async def test_bodies_that_exceed_the_socket_buffer_arrive_whole(self):
+        bodies = [str(n) * 900_000 for n in range(10)]
+        replies = await asyncio.gather(*(self.client.call("echo", body, 60) for body in bodies))
+        self.assertTrue(replies == bodies)
+
+    async def test_a_bad_or_cancelled_put_does_not_harm_those_in_its_request(self):
+        queue = self.client.queue("shared")
+        await queue.create(max_jobs=40)
+
+        async def put_all(puts):
+            outcomes = await asyncio.gather(*puts, return_exceptions=True)
+            return [getattr(each, "code", type(each).__name__) for each in outcomes]
+
+        puts = [asyncio.create_task(queue.put(n, priority=99 if n == 5 else 0)) for n in range(10)]
+        await asyncio.sleep(0)
+        puts[1].cancel()
+        expected = ["EnqueuedJob"] * 10
+        expected[1], expected[5] = "CancelledError", "BAD_REQUEST"
+        self.assertEqual(await put_all(puts), expected)
+        await queue.purge("ready")
+        outcomes = await put_all(queue.put(n) for n in range(50))
+        self.assertEqual(sorted(outcomes), ["EnqueuedJob"] * 40 + ["QUEUE_FULL"] * 10)
+        stored = {job["body"] for job in (await queue.peek(limit=100))["jobs"]}
+        self.assertEqual(stored, {n for n in range(50) if outcomes[n] == "EnqueuedJob"})
 
     async def test_a_cancelled_waiter_leaves_the_queue(self):
         async def acquire():
@@ -252,6 +319,43 @@ class Handlers(unittest.TestCase):
             self.assertEqual(worker.returncode, status, mode)
             self.assertEqual(queue.result(job.id, timeout=30), "drained")
 
+    def test_each_job_starts_without_context_variables(self):
+        variable = ContextVar("variable", default="unset")
+
+        def handle(_):
+            seen = variable.get()
+            variable.set("earlier job")
+            return seen
+
+        async def ahandle(job):
+            return handle(job)
+
+        def work(queue, handler):
+            variable.set("worker")
+            queue.work(handler, 2, self.stop)
+
+        for handler in (handle, ahandle):
+            queue = self.client.queue(f"context-{handler.__name__}")
+            queue.create()
+            jobs = queue.put_many([muster.NewJob(None)] * 8)
+            self.pool.submit(work, queue, handler)
+            self.assertEqual({queue.result(job.id, timeout=30) for job in jobs}, {"unset"})
+
+    def test_a_refused_result_does_not_harm_the_settlements_beside_it(self):
+        queue, together = self.client.queue("settled"), threading.Barrier(8)
+        queue.create()
+        jobs = queue.put_many(muster.NewJob(70_000 if n == 3 else n) for n in range(8))
+
+        def handle(job):
+            together.wait(30)
+            return "x" * job.body
+
+        self.pool.submit(queue.work, handle, 8, self.stop, on_failure=lambda *_: None)
+        with self.assertRaisesRegex(muster.ClusterError, "cannot be stored"):
+            queue.result(jobs.pop(3).id, timeout=30)
+        lengths = [len(queue.result(job.id, timeout=30)) for job in jobs]
+        self.assertEqual(lengths, [0, 1, 2, 4, 5, 6, 7])
+
     def test_closing_a_subscription_counts_what_it_drops(self):
         with self.client.subscribe("drop.a") as events, self.client.subscribe("drop.b") as marker:
             for topic in ["drop.a"] * 3 + ["drop.b"]:
@@ -334,6 +438,26 @@ class Parsing(unittest.TestCase):
             damaged = der[:at] + bytes([rng.randrange(256)]) + der[at + 1 :]
             with suppress(ValueError):
                 self.assertIn(public_key_of(damaged), damaged)
+
+    def test_the_scan_of_a_message_finds_what_a_walk_would(self):
+        rng = random.Random(1)
+
+        def generate(levels, leaf):
+            text = "".join(rng.choices('[]{}"\\:,é', k=rng.randrange(5)))
+            if not levels:
+                return text if leaf is None else leaf
+            items = [generate(levels - 1, leaf), generate(rng.randrange(min(levels, 3)), None)]
+            rng.shuffle(items)
+            return items if rng.random() < 0.5 else {text: items[0], f"{text}.": items[1]}
+
+        for _ in range(300):
+            levels = rng.randrange(1, 12)
+            data = json.dumps(generate(levels, None)).encode()
+            self.assertEqual(
+                [_is_deeper(data, levels - 1), _is_deeper(data, levels)], [True, False]
+            )
+            leaf = rng.choice([2**53 + 1, -(2**53) - 1, {"__proto__": 1}])
+            self.assertRaises(ValueError, encode, {"body": generate(levels, leaf)})
 
     def test_errors_survive_pickling(self):
         error = muster.ClusterError("TIMEOUT", "late", True, {"outcome": "unknown"})

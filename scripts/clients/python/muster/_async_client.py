@@ -1,4 +1,4 @@
-"""The asyncio client: the blocking client's operations, run off the event loop."""
+"""The asyncio client: the blocking client's operations, run by tasks."""
 
 from __future__ import annotations
 
@@ -6,19 +6,21 @@ import math
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING, Any, AsyncIterator, Awaitable, Callable, Coroutine
 
-from ._async_job import AsyncJob, blocking_job_handler
+from ._async_job import AsyncJob, AsyncJobHandler
 from ._client import Client
 from ._deadline import Cancellation, Deadline, task_cancellation
+from ._errors import ClusterError
 from ._events import AsyncSubscription, Subscription
 from ._kv import KV
 from ._lease import LEASE_TTL_S, Lease
 from ._lock import Lock
+from ._operations import T, operation_of
 from ._participant import ParticipantHooks
 from ._peer import Handlers
 from ._queue import Queue, Schedule
 from ._sigterm import SIGTERM_DRAIN
 from ._stream import AsyncStream, Stream
-from ._threads import CoroutineRunner, T, in_thread
+from ._threads import CoroutineRunner, in_task, in_thread
 from ._transaction import AsyncTransaction, Committed, Transaction
 from ._watch import Change, Watch
 from ._worker import blocking_handlers
@@ -30,7 +32,9 @@ if TYPE_CHECKING:
 
     P = ParamSpec("P")
 
-ASYNC_OPERATIONS = 256  # In flight per client, a thread each. Further ones wait their turn.
+ASYNC_OPERATIONS = (
+    256  # In flight per client, as a node limits them too. Further ones wait their turn.
+)
 
 
 class AsyncAdapter:
@@ -47,7 +51,7 @@ class AsyncAdapter:
             slots = self._slots.get(loop) or asyncio.Semaphore(ASYNC_OPERATIONS)
             self._slots = {loop: slots}  # A semaphore works on one loop only.
             async with slots:
-                return await in_thread(lambda: method(*args, **kwargs))
+                return await in_task(operation_of(method)(*args, **kwargs))
 
         run.__doc__ = method.__doc__
         return run
@@ -64,10 +68,12 @@ class AsyncWatch:
         return self
 
     async def __anext__(self) -> Change:
-        change = next(self._watch, None) if await in_thread(self._watch.wait) else None
-        if change is None:
+        watch = self._watch
+        if not watch._changes and not await in_task(operation_of(watch.wait)()):
             raise StopAsyncIteration
-        return change
+        if watch._session.deadline(None, watch._closed).cancelled:
+            raise StopAsyncIteration
+        return watch._changes.popleft()
 
 
 class AsyncKV:
@@ -105,7 +111,11 @@ class AsyncLease:
     async def wait_lost(self) -> bool:
         """Waits for the end: returns True on loss, False if the block was left first."""
         ended = self._lease.ended
-        await in_thread(lambda: Deadline(None, ended, task_cancellation.get()).sleep(math.inf))
+
+        async def wait() -> None:
+            await Deadline(None, ended, task_cancellation.get()).pause(math.inf)
+
+        await in_task(wait())
         return self._lease.lost.is_set()
 
 
@@ -150,7 +160,7 @@ class AsyncQueue:
 
     async def result(self, id: str, *, timeout: float | None = None) -> Any:
         """See `Queue.result`."""
-        return await in_thread(lambda: self._queue.result(id, timeout=timeout))
+        return await in_task(operation_of(self._queue.result)(id, timeout=timeout))
 
     async def work(
         self, handler: Callable[[AsyncJob], Awaitable[Any]], concurrency: int = 1, **options: Any
@@ -159,7 +169,7 @@ class AsyncQueue:
         import asyncio
 
         runner = CoroutineRunner(asyncio.get_running_loop())
-        bound = blocking_job_handler(handler, runner)
+        bound = AsyncJobHandler(handler, runner)
         for name in options.keys() & {"on_error", "on_failure"}:
             options[name] = runner.blocking(options[name])
         with SIGTERM_DRAIN.handling():
@@ -187,6 +197,7 @@ class AsyncClient:
         adapt = self._adapt = AsyncAdapter()
         self.call = adapt(self._client.call)
         self.publish = adapt(self._client.publish)
+        self.flush = adapt(self._client.flush)
         self.members = adapt(self._client.members)
         self.queues = adapt(self._client.queues)
         self.schedules = adapt(self._client.schedules)
@@ -202,13 +213,21 @@ class AsyncClient:
         """See `Client.close`."""
         await in_thread(self._client.close)
 
+    def publish_nowait(self, topic: str, body: Any = None) -> None:
+        """See `Client.publish_nowait`. Instead of waiting for room, it raises OVERLOADED."""
+        publisher = self._client._session().publisher
+        if not publisher.has_room:
+            reason = f'Cannot publish on "{topic}": too many events are unsent; await flush()'
+            raise ClusterError("OVERLOADED", reason, True, started=False)
+        publisher.add(topic, body)
+
     @asynccontextmanager
     async def stream(
         self, service: str, body: Any = None, timeout: float | None = None, **options: Any
     ) -> AsyncIterator[AsyncStream]:
         """Keeps a stream open for the block; see `Client.stream`."""
-        with await in_thread(
-            lambda: self._client.stream(service, body, timeout, **options), Stream.close
+        with await in_task(
+            operation_of(self._client.stream)(service, body, timeout, **options), Stream.close
         ) as stream:
             yield AsyncStream(stream)
 
@@ -217,26 +236,28 @@ class AsyncClient:
         self, pattern: str, *, group: str | None = None
     ) -> AsyncIterator[AsyncSubscription]:
         """Subscribes for the block; see `Client.subscribe`."""
-        with await in_thread(
-            lambda: self._client.subscribe(pattern, group=group), Subscription.close
+        with await in_task(
+            operation_of(self._client.subscribe)(pattern, group=group), Subscription.close
         ) as subscription:
             yield AsyncSubscription(subscription)
 
     @asynccontextmanager
     async def notifications(self) -> AsyncIterator[AsyncSubscription]:
         """Receives notifications for the block; see `Client.notifications`."""
-        with await in_thread(self._client.notifications, Subscription.close) as subscription:
+        with await in_task(
+            operation_of(self._client.notifications)(), Subscription.close
+        ) as subscription:
             yield AsyncSubscription(subscription)
 
     @asynccontextmanager
     async def lease(self, ttl: float = LEASE_TTL_S) -> AsyncIterator[AsyncLease]:
         """Holds a lease for the block; see `Client.lease`."""
-        lease = await in_thread(lambda: self._client.lease(ttl), Lease.revoke)
+        lease = await in_task(operation_of(self._client.lease)(ttl), Lease.revoke)
         try:
             yield AsyncLease(lease)
             lease.check()
         finally:
-            await in_thread(lease.revoke)
+            await in_task(operation_of(lease.revoke)())
 
     @asynccontextmanager
     async def lock(
@@ -248,14 +269,14 @@ class AsyncClient:
         timeout: float | None = None,
     ) -> AsyncIterator[AsyncLock]:
         """Holds a lock for the block; see `Client.lock`."""
-        lock = await in_thread(
-            lambda: self._client.lock(name, ttl=ttl, wait=wait, timeout=timeout), Lock.release
+        lock = await in_task(
+            operation_of(self._client.lock)(name, ttl=ttl, wait=wait, timeout=timeout), Lock.release
         )
         try:
             yield AsyncLock(lock)
             lock.lease.check()
         finally:
-            await in_thread(lock.release)
+            await in_task(operation_of(lock.lease.revoke)())
 
     def queue(self, name: str) -> AsyncQueue:
         """See `Client.queue`."""

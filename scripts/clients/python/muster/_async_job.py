@@ -4,13 +4,17 @@ from __future__ import annotations
 
 import inspect
 from contextlib import suppress
-from typing import Any, Awaitable, Callable, Iterable, NoReturn
+from functools import partial
+from typing import TYPE_CHECKING, Any, Awaitable, Callable, Coroutine, Iterable, NoReturn
 
-from ._deadline import Cancellation
 from ._job import Job, NewJob
-from ._job_run import DRAIN_S, JobRun, Suspended
+from ._job_run import DRAIN_S, Suspended
+from ._operations import T, operation_of
 from ._steps import STEP_BACKOFF_S, ChildOutcome, Signal, StepDriver
-from ._threads import CoroutineRunner, T, captured, in_thread
+from ._threads import CoroutineRunner, Outcome, captured, in_task, outcome_of_task
+
+if TYPE_CHECKING:
+    from asyncio import Task
 
 QUIET_TURNS = 16  # Of the event loop, in which other tasks may begin their next steps.
 
@@ -22,8 +26,8 @@ class AsyncStepDriver(StepDriver):
         value = action()
         return await value if inspect.isawaitable(value) else value
 
-    async def send(self, request: Callable[[], T]) -> T:
-        return await in_thread(request)
+    async def send(self, request: Coroutine[Any, Any, T]) -> T:
+        return await in_task(request)
 
     async def meet_branches(self, have_arrived: Callable[[], bool]) -> None:
         await _let_tasks_run()
@@ -40,18 +44,34 @@ class AsyncJob:
         self.group = job.group
         self._driver = AsyncStepDriver(job._state)
         self._is_unwinding = False
-        self.save, self.progress, self.done, self.fail, self.dead, self.release = (
-            _awaitable(job._state, job.save),
-            _awaitable(job._state, job.progress),
-            _awaitable(job._state, job.done),
-            _awaitable(job._state, job.fail),
-            _awaitable(job._state, job.dead),
-            _awaitable(job._state, job.release),
-        )
 
     @property
     def checkpoint(self) -> Any:
         return self._job.checkpoint
+
+    async def save(self, checkpoint: Any) -> None:
+        """See `Job.save`."""
+        await self._write(self._job.save, checkpoint)
+
+    async def progress(self, progress: Any) -> None:
+        """See `Job.progress`."""
+        await self._write(self._job.progress, progress)
+
+    async def done(self, *args: Any, **kwargs: Any) -> None:
+        """See `Job.done`."""
+        await self._write(self._job.done, *args, **kwargs)
+
+    async def fail(self, *args: Any, **kwargs: Any) -> None:
+        """See `Job.fail`."""
+        await self._write(self._job.fail, *args, **kwargs)
+
+    async def dead(self, *args: Any, **kwargs: Any) -> None:
+        """See `Job.dead`."""
+        await self._write(self._job.dead, *args, **kwargs)
+
+    async def release(self, delay: float = 0) -> None:
+        """See `Job.release`."""
+        await self._write(self._job.release, delay)
 
     async def step(
         self,
@@ -83,7 +103,16 @@ class AsyncJob:
     async def log(self, message: object) -> None:
         """See `Job.log`."""
         with self._job._state.busy():
-            await in_thread(lambda: self._job.log(message))
+            await in_task(self._job._steps.log(message))
+
+    async def _write(self, method: Callable[..., None], *args: Any, **kwargs: Any) -> None:
+        import asyncio
+
+        try:
+            with self._job._state.busy():  # The job must not park: the task will go on after this.
+                await in_task(operation_of(method)(*args, **kwargs))
+        except Suspended:
+            raise asyncio.CancelledError from None
 
     async def _complete(self, operation: Awaitable[T]) -> T:
         try:
@@ -140,34 +169,51 @@ async def _let_tasks_run() -> None:
         await asyncio.sleep(0)
 
 
-def _awaitable(run: JobRun, method: Callable[..., None]) -> Callable[..., Awaitable[None]]:
-    async def call(*args: Any, **kwargs: Any) -> None:
+class AsyncJobHandler:
+    """Runs each job in a task. The job stays held until that task has ended."""
+
+    def __init__(
+        self, handler: Callable[[AsyncJob], Awaitable[Any]], runner: CoroutineRunner
+    ) -> None:
+        self._handler, self._runner = handler, runner
+
+    def start(self, jobs: list[Job], on_end: Callable[[Job, Outcome], object]) -> None:
+        """Any thread may call it. `on_end` must not block."""
+        unstarted = jobs[:]
+        running: set[Job] = set()
+
+        def release_unstarted(outcome: Outcome) -> None:
+            for job in unstarted:  # The event loop has ended.
+                job._abort()
+                on_end(job, outcome)
+
+        def end(job: Job, task: Task[Outcome]) -> None:
+            running.remove(job)
+            job._on_abort = lambda: None
+            if not task.cancelled() and task.exception():  # Ctrl-C is no failure of the job.
+                job._abort()
+            on_end(job, outcome_of_task(task))
+
+        async def run() -> None:
+            import asyncio
+
+            tasks = [self._start_task(job, end) for job in unstarted]
+            running.update(unstarted)
+            unstarted.clear()
+            try:
+                await asyncio.wait(tasks)
+            except asyncio.CancelledError:  # The event loop is shutting down: that is no failure.
+                for job in running:
+                    job._on_abort = lambda: None
+                    job._abort()
+
+        self._runner.start(run, release_unstarted)
+
+    def _start_task(self, job: Job, end: Callable[[Job, Task[Outcome]], None]) -> Task[Outcome]:
         import asyncio
 
-        try:
-            with run.busy():  # The job must not park: the task will go on after this.
-                await in_thread(lambda: method(*args, **kwargs))
-        except Suspended:
-            raise asyncio.CancelledError from None
-
-    return call
-
-
-def blocking_job_handler(
-    handler: Callable[[AsyncJob], Awaitable[Any]], runner: CoroutineRunner
-) -> Callable[[Job], Any]:
-    """Returns a handler that waits for the task to end, so that the job stays held until then."""
-    import asyncio
-
-    async def handle(job: Job) -> Any:
-        try:
-            result = handler(AsyncJob(job))
-            return await result if inspect.isawaitable(result) else result
-        finally:
-            job._state.has_handler_ended = True
-
-    async def run(job: Job) -> Any:
-        task = asyncio.create_task(captured(handle(job)))
+        task = asyncio.create_task(captured(partial(self._handle, job)))
+        task.add_done_callback(partial(end, job))
 
         def cancel() -> None:
             with suppress(RuntimeError):  # The loop is closed.
@@ -176,11 +222,13 @@ def blocking_job_handler(
         job._on_abort = cancel
         if job.cancelled.is_set():
             task.cancel()
-        try:
-            await asyncio.wait([task])
-        except asyncio.CancelledError:  # The event loop is shutting down: that is no failure.
-            job._on_abort = lambda: None
-            job._abort()
-        return (await task).result()
+        return task
 
-    return lambda job: runner.run(run(job), Cancellation())
+    async def _handle(self, job: Job) -> Any:
+        try:
+            if "workflow" in job.message:
+                await in_task(job._steps.load())
+            result = self._handler(AsyncJob(job))
+            return await result if inspect.isawaitable(result) else result
+        finally:
+            job._state.has_handler_ended = True

@@ -10,11 +10,13 @@ import ssl
 import sys
 import threading
 import weakref
+from collections import deque
 from contextlib import suppress
 from typing import Any, Callable, Protocol
 
 from ._codec import MESSAGE_BYTES
 from ._deadline import steady_time
+from ._pool import spawn
 
 WRITE_STALL_S = 10  # As long as a node waits for a peer that does not read.
 READ_BYTES = 65_536
@@ -34,12 +36,13 @@ class Channel(Protocol):
 
     def read(self) -> bytes: ...
 
-    def write(self, data: bytes) -> None: ...
+    def write(self, data: bytes) -> None:
+        """Sends a message after the earlier ones. A socket does not wait for its peer to read."""
 
     def was_paused(self) -> bool:
         """Whether this process was paused, so that the channel may have ended unnoticed."""
 
-    def shutdown(self) -> None:
+    def shutdown(self, when_written: bool = False) -> None:
         """Makes reads and writes fail. Any thread may call it."""
 
     def close(self) -> None:
@@ -66,7 +69,7 @@ class StdioChannel:
     def was_paused(self) -> bool:
         return False
 
-    def shutdown(self) -> None:
+    def shutdown(self, when_written: bool = False) -> None:
         """Does nothing: the node ends the stream."""
 
     def close(self) -> None:
@@ -81,6 +84,9 @@ class SocketChannel:
         self._late_at = math.inf  # For the reader to wake up.
         self._socket = connection
         self._buffer = bytearray()
+        self._unsent: deque[memoryview] = deque()  # While it has any, a thread sends them.
+        self._is_ending = False
+        self._queueing = threading.Lock()  # Guards the two fields above.
         self._mutex = threading.Lock()  # OpenSSL allows one thread per connection at a time.
         connection.setblocking(False)
         _open_sockets.add(connection)
@@ -100,14 +106,49 @@ class SocketChannel:
     def write(self, data: bytes) -> None:
         self._unanswered_bytes += len(data)
         rest = memoryview(len(data).to_bytes(4, "big") + data)
-        while rest:
-            sent = self._when_ready(self._socket.send, rest, selectors.EVENT_WRITE, WRITE_STALL_S)
-            rest = rest[sent:]
+        with self._queueing:
+            if not self._unsent:
+                try:
+                    with self._mutex:
+                        rest = rest[self._socket.send(rest) :]
+                except (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError):
+                    pass
+                if not rest:
+                    return
+                spawn(self._send_unsent)
+            self._unsent.append(rest)
+
+    def _send_unsent(self) -> None:
+        with self._queueing:
+            rest = self._unsent[0]
+        with suppress(OSError, ValueError):
+            while True:
+                while rest:
+                    send = self._socket.send
+                    rest = rest[
+                        self._when_ready(send, rest, selectors.EVENT_WRITE, WRITE_STALL_S) :
+                    ]
+                with self._queueing:
+                    self._unsent.popleft()
+                    if self._unsent:
+                        rest = self._unsent[0]
+                    elif self._is_ending:
+                        break
+                    else:
+                        return
+        self.shutdown()  # The reader then fails the requests.
+        with self._queueing:
+            self._unsent.clear()
 
     def was_paused(self) -> bool:
         return steady_time() > self._late_at
 
-    def shutdown(self) -> None:
+    def shutdown(self, when_written: bool = False) -> None:
+        if when_written:
+            with self._queueing:
+                self._is_ending = True
+                if self._unsent:
+                    return
         with self._mutex, suppress(OSError):
             self._socket.shutdown(socket.SHUT_RDWR)
 

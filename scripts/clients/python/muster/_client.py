@@ -14,8 +14,9 @@ from ._deadline import Cancellation, Deadline, task_cancellation
 from ._errors import ClusterError
 from ._events import Subscription
 from ._kv import KV
-from ._lease import LEASE_TTL_S, Lease
+from ._lease import LEASE_TTL_S, Lease, grant_lease
 from ._lock import Lock, acquire_lock
+from ._operations import blocking, complete, operation_of
 from ._options import check_call_options
 from ._participant import Participant, ParticipantHooks
 from ._peer import MAX_CALL_S, Handlers, publication
@@ -62,12 +63,16 @@ class Client:
         self.close()
 
     def close(self) -> None:
-        """Cancels operations, releases locks and leases, and disconnects. Later use reconnects."""
+        """Sends queued events, cancels operations, releases locks and leases, and disconnects.
+
+        Later use reconnects.
+        """
         session = self._sessions.pop(os.getpid(), None)
         if session:
             session.close()
 
-    def call(
+    @blocking
+    async def call(
         self, service: str, body: Any = None, timeout: float = CALL_TIMEOUT_S, **options: Any
     ) -> Any:
         """Calls a service and returns the reply. The client never sends a call twice.
@@ -78,9 +83,12 @@ class Client:
         check_call_options(options, "cancelled")
         cancelled = options.pop("cancelled", None)
         message = {"type": "call", "service": service, "body": body, **options}
-        return self.ask({**self._session().call_fields, **message}, timeout, cancelled)
+        session = self._session()
+        deadline = session.deadline(timeout, cancelled)
+        return await session.connector.ask({**session.call_fields, **message}, deadline)
 
-    def stream(
+    @blocking
+    async def stream(
         self, service: str, body: Any = None, timeout: float | None = None, **options: Any
     ) -> Stream:
         """Calls a service as a stream.
@@ -92,29 +100,49 @@ class Client:
         session = self._session()
         deadline = session.deadline(timeout, options.pop("cancelled", None))
         message = {"type": "call", "service": service, "body": body, **options}
-        return session.connector.stream({**session.call_fields, **message}, deadline)
+        return await session.connector.stream({**session.call_fields, **message}, deadline)
 
-    def publish(
-        self, topic: str, body: Any = None, *, wait: bool = False, timeout: float = 5
+    @blocking
+    async def publish(
+        self, topic: str, body: Any = None, *, wait: bool = False, timeout: float = CALL_TIMEOUT_S
     ) -> None:
         """Publishes an event. A subscriber that is too far behind loses it.
 
         Returns when bound queues have stored it, and with `wait` when subscribers have room.
         """
-        self.call("muster.publish", publication(topic, body, wait), timeout)
+        session = self._session()
+        deadline = session.deadline(timeout)
+        await session.publisher.wait_for_answers(deadline)
+        call = {"type": "call", "service": "muster.publish", "body": publication(topic, body, wait)}
+        await session.connector.ask({**session.call_fields, **call}, deadline)
 
-    def subscribe(self, pattern: str, *, group: str | None = None) -> Subscription:
+    def publish_nowait(self, topic: str, body: Any = None) -> None:
+        """Queues an event, and waits only while 16 MiB are unsent. `flush` raises its failure."""
+        session = self._session()
+        if not session.publisher.has_room:
+            complete(session.publisher.wait_for_room(session.deadline(None)))
+        session.publisher.add(topic, body)
+
+    @blocking
+    async def flush(self) -> None:
+        """Waits for the events of `publish_nowait`. Raises if any failed since the last flush."""
+        await self._session().publisher.flush(Deadline(None, task_cancellation.get()))
+
+    @blocking
+    async def subscribe(self, pattern: str, *, group: str | None = None) -> Subscription:
         """Subscribes to a pattern. Subscribers with the same `group` share the events."""
-        return Subscription(self._session(), {"pattern": pattern, "group": group})
+        return await Subscription(self._session(), {"pattern": pattern, "group": group})._open()
 
-    def notifications(self) -> Subscription:
+    @blocking
+    async def notifications(self) -> Subscription:
         """Subscribes to what the handlers of this client's later calls send to `call.client`."""
         session = self._session()
-        subscription = Subscription(session, {"inbox": os.urandom(16).hex()})
+        subscription = await Subscription(session, {"inbox": os.urandom(16).hex()})._open()
         session.call_fields["inbox"] = subscription.pattern
         return subscription
 
-    def ask(
+    @blocking
+    async def ask(
         self,
         message: Message,
         timeout: float = CALL_TIMEOUT_S,
@@ -122,14 +150,16 @@ class Client:
     ) -> Any:
         """Sends any request of docs/reference/protocol.md and returns its answer."""
         session = self._session()
-        return session.connector.ask(message, session.deadline(timeout, cancelled))
+        return await session.connector.ask(message, session.deadline(timeout, cancelled))
 
-    def lease(self, ttl: float = LEASE_TTL_S, *, timeout: float = STATE_TIMEOUT_S) -> Lease:
+    @blocking
+    async def lease(self, ttl: float = LEASE_TTL_S, *, timeout: float = STATE_TIMEOUT_S) -> Lease:
         """Grants a lease that outlives this process by at most `ttl` seconds."""
         session = self._session()
-        return Lease(session, ttl, session.deadline(timeout))
+        return await grant_lease(session, ttl, session.deadline(timeout))
 
-    def lock(
+    @blocking
+    async def lock(
         self,
         name: str,
         *,
@@ -140,29 +170,31 @@ class Client:
     ) -> Lock:
         """Acquires a lock, in order of arrival. With `wait=False`, raises LOCKED if it is held."""
         session = self._session()
-        return acquire_lock(session, name, ttl, wait, session.deadline(timeout, cancelled))
+        return await acquire_lock(session, name, ttl, wait, session.deadline(timeout, cancelled))
 
     def queue(self, name: str) -> Queue:
         """Returns a handle for a queue. Nothing is sent yet."""
         return Queue(self._session, name)
 
-    def queues(self) -> list[Message]:
+    @blocking
+    async def queues(self) -> list[Message]:
         """Describes all queues."""
-        return self._listing("list", "queues")
+        return await self._listing("list", "queues")
 
     def schedule(self, name: str) -> Schedule:
         """Returns a handle for a schedule. Nothing is sent yet."""
         return Schedule(self._session, name)
 
-    def schedules(self) -> list[Message]:
+    @blocking
+    async def schedules(self) -> list[Message]:
         """Describes all schedules, without their bodies."""
-        return self._listing("schedule-list", "schedules")
+        return await self._listing("schedule-list", "schedules")
 
-    def _listing(self, op: str, field: str) -> list[Message]:
+    async def _listing(self, op: str, field: str) -> list[Message]:
         items: list[Message] = []
         page: Message = {"next": ""}
         while "next" in page:
-            page = queue_request(self._session(), op, after=page["next"])
+            page = await queue_request(self._session(), op, after=page["next"])
             items += page[field]
         return items
 
@@ -180,10 +212,16 @@ class Client:
         """
         return run_transaction(self._session(), work, timeout, idempotency_id, traceparent)
 
-    def members(self, **after: str) -> list[Message]:
+    @blocking
+    async def members(self, **after: str) -> list[Message]:
         """Returns the members of the cluster."""
-        page = self.ask({"type": "members", **after})
-        return [*page["members"], *(self.members(after=page["next"]) if "next" in page else [])]
+        members: list[Message] = []
+        while True:
+            page = await operation_of(self.ask)({"type": "members", **after})
+            members += page["members"]
+            if "next" not in page:
+                return members
+            after = {"after": page["next"]}
 
     def watch(self) -> Iterator[Message]:
         """Yields the members, then each cluster event. For keys, use `kv.watch`."""
@@ -236,7 +274,7 @@ class Client:
         finally:
             if peer:
                 with suppress(ClusterError):  # The member may be gone.
-                    peer.ask({"type": "withdraw"}, Deadline(MAX_CALL_S))
+                    complete(peer.ask({"type": "withdraw"}, Deadline(MAX_CALL_S)))
                 peer.close()
 
     def _session(self) -> Session:

@@ -6,7 +6,7 @@ import json
 import math
 import re
 from decimal import Decimal
-from typing import Any, Dict
+from typing import Any, Dict, Iterable
 
 from ._errors import ClusterError
 
@@ -16,7 +16,11 @@ Message = Dict[str, Any]
 MESSAGE_BYTES = 1_048_576
 MESSAGE_DEPTH = 64
 
-_NEEDS_CHECK = re.compile(r"\d{16}|__proto__")
+# Maps each digit to 0, and whatever may precede the digits of an integer to a colon.
+_DIGITS = bytes.maketrans(b"123456789[,-", b"000000000:::")
+_LONG_INTEGER = b":" + b"0" * 16
+_BRACKETS = bytes.maketrans(b"{}", b"[]")
+_NOT_STRUCTURE = bytes(set(range(256)) - set(b'[]{}"'))
 _INDEX = re.compile(r"0|[1-9][0-9]{0,9}")
 _NO_INDEX = 2**32 - 1
 
@@ -58,22 +62,61 @@ def _stored_object(pairs: list[tuple[str, Any]]) -> Message:
     return dict(sorted(pairs, key=rank))
 
 
+class EncodedBody(Message):
+    """The body of a call, with an array whose items `encode_part` has encoded."""
+
+    def __init__(self, fields: Message, name: str, items: Iterable[bytes]) -> None:
+        super().__init__(fields)
+        self.data = b'%b,"%b":[%b]}' % (encode(fields)[:-1], name.encode(), b",".join(items))
+
+
 def encode(message: Message) -> bytes:
-    try:
-        text = _ENCODER.encode(message)
-    except (TypeError, ValueError) as error:
-        if path := _path_of_fault(message, 1).lstrip("."):
-            error.args = (f"{error} at {path}",)
-        raise
-    if _NEEDS_CHECK.search(text) or text.count("[") + text.count("{") > MESSAGE_DEPTH:
-        _check_value(message, 1)
-    # A lone surrogate is invalid UTF-8, but its backslash escape is valid JSON.
-    data = text.encode("utf-8", "backslashreplace")
+    body = message.get("body")
+    if isinstance(body, EncodedBody):
+        head = {name: value for name, value in message.items() if name != "body"}
+        data = b'%b,"body":%b}' % (encode_part(head)[:-1], body.data)
+    else:
+        data = encode_part(message)
     if len(data) > MESSAGE_BYTES:
         raise ClusterError(
             "TOO_LARGE", f"The message has {len(data)} bytes; the limit is {MESSAGE_BYTES}"
         )
     return data
+
+
+def encode_part(part: Message, depth: int = 1) -> bytes:
+    """Encodes an object that stands at that level of a message."""
+    try:
+        text = _ENCODER.encode(part)
+    except (TypeError, ValueError) as error:
+        if path := _path_of_fault(part, depth).lstrip("."):
+            error.args = (f"{error} at {path}",)
+        raise
+    # A lone surrogate is invalid UTF-8, but its backslash escape is valid JSON.
+    data = text.encode("utf-8", "backslashreplace")
+    # Scanning the bytes is many times faster than walking the value.
+    if (
+        _LONG_INTEGER in data.translate(_DIGITS)
+        or '"__proto__":' in text
+        or _is_deeper(data, MESSAGE_DEPTH + 1 - depth)
+    ):
+        _check_value(part, depth)
+    return data
+
+
+def _is_deeper(data: bytes, levels: int) -> bool:
+    """Whether valid JSON is nested more deeply than that."""
+    structure = data.translate(_BRACKETS, _NOT_STRUCTURE)
+    if structure.count(b"[") <= levels:
+        return False
+    if b"\\" in data:
+        unescaped = data.replace(b"\\\\", b"").replace(b'\\"', b"")
+        structure = unescaped.translate(_BRACKETS, _NOT_STRUCTURE)
+    # Dropping two adjacent quotes moves no bracket into or out of a string.
+    brackets = b"".join(structure.replace(b'""', b"").split(b'"')[::2])
+    for _ in range(levels):
+        brackets = brackets.replace(b"[]", b"")
+    return bool(brackets)
 
 
 def decode(data: bytes) -> Message:

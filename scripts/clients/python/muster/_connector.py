@@ -17,8 +17,8 @@ from ._config import Address, parse_address
 from ._deadline import Cancellation, Deadline, steady_time
 from ._errors import ClusterError, NotSentError, unwrap
 from ._peer import CAPABILITIES, Handlers, Peer
+from ._pool import spawn
 from ._stream import Stream
-from ._threads import spawn
 from ._tls import Credentials
 from ._version import CLUSTER_VERSION, check_version
 
@@ -59,16 +59,16 @@ class Connector:
         self._dialing: _SharedDial | None = None
         self._mutex = threading.Lock()  # Guards the two fields above.
 
-    def ask(
+    async def ask(
         self, message: Message, deadline: Deadline, on_peer: Callable[[Peer], None] | None = None
     ) -> Any:
         """Delivers a request at most once. `on_peer` sees the connection first."""
         while True:
-            peer = self._shared(deadline)
+            peer = await self._shared(deadline)
             if on_peer:
                 on_peer(peer)
             try:
-                return peer.ask(message, deadline)
+                return await peer.ask(message, deadline)
             except NotSentError:
                 continue
             except ClusterError:
@@ -76,11 +76,11 @@ class Connector:
                     peer.retire()
                 raise
 
-    def stream(self, message: Message, deadline: Deadline) -> Stream:
+    async def stream(self, message: Message, deadline: Deadline) -> Stream:
         """Opens a stream on the shared connection."""
         while True:
             with suppress(NotSentError):
-                return self._shared(deadline).stream(message, deadline)
+                return (await self._shared(deadline)).stream(message, deadline)
 
     def dial(self, deadline: Deadline, *requests: Message) -> Peer:
         """Connects to the next member that accepts the hello and the requests."""
@@ -159,7 +159,7 @@ class Connector:
             for address in sorted(group, key=lambda each: tried_at.get(each, 0))
         ]
 
-    def _shared(self, deadline: Deadline) -> Peer:
+    async def _shared(self, deadline: Deadline) -> Peer:
         while True:
             peer = self._peer
             if peer and not peer.retired.is_set():
@@ -177,7 +177,7 @@ class Connector:
                     spawn(partial(self._dial_shared, dial))
                     self._dialing = dial
                 dial = self._dialing
-            deadline.narrow(math.inf, dial.done).sleep(math.inf)
+            await deadline.narrow(math.inf, dial.done).pause(math.inf)
             if isinstance(error := dial.error, ClusterError):  # Each waiter may change its copy.
                 raise ClusterError(error.code, error.message, error.retryable, started=False)
             if error:
@@ -231,8 +231,7 @@ class Connector:
         except BaseException:
             channel.close()
             raise
-        # In a thread of its own, because a write may block.
-        channel.watch(lambda: spawn(lambda: peer.send({"type": "ping"})))
+        channel.watch(lambda: peer.send({"type": "ping"}))
         return peer
 
     def _pin(self, cluster: str | None) -> None:

@@ -1,25 +1,33 @@
-"""Taking jobs under a lease, and running each in a thread."""
+"""Taking jobs under a lease, running them, and settling them with the next take."""
 
 from __future__ import annotations
 
+import json
 import math
 import threading
+from collections import deque
 from contextlib import suppress
+from contextvars import Context
 from functools import partial
 from typing import Any, Callable
 
-from ._codec import Message
+from ._async_job import AsyncJobHandler
+from ._codec import EncodedBody, Message
 from ._deadline import Cancellation, Deadline, steady_time
 from ._errors import ClusterError, log_error
 from ._job import Job
-from ._session import STATE_TIMEOUT_S, Session
-from ._threads import is_main_thread, spawn
+from ._operations import blocking, complete, operation_of
+from ._pool import spawn
+from ._session import QUEUE_SERVICE, STATE_TIMEOUT_S, Session
+from ._threads import Outcome, is_main_thread, outcome_of, threaded
 
-QUEUE_SERVICE = "muster.queue"
+BATCH_JOBS = 1_000  # The most in one request, and that one consumer holds.
 HEARTBEAT_S = 1.0  # Also the time until a running job hears of its cancellation.
 TAKE_WAIT_MS = 5_000  # Also how long a lost reply can go unnoticed.
 CONSUMER_MARGIN_S = 0.2  # The most that a stall of the master takes from a lease.
 ABORT_GRACE_S = 1.0  # For aborted handlers at shutdown. Then their jobs are released anyway.
+GATHER_S = 0.002  # The longest that a take waits for the other jobs of the last take to end.
+SETTLEMENT_BYTES = 262_144  # In one request, unless the first alone is larger.
 
 
 def _call_back(name: str, callback: Callable[..., object], *arguments: object) -> None:
@@ -39,7 +47,7 @@ class JobWorker:
         self,
         session: Session,
         queue: str,
-        handler: Callable[[Job], Any],
+        handler: Callable[[Job], Any] | AsyncJobHandler,
         concurrency: int,
         on_error: Callable[[ClusterError], object],
         on_failure: Callable[[BaseException, Job], object],
@@ -64,25 +72,32 @@ class JobWorker:
         finally:
             self._stop(Deadline(drain))
 
-    def wait_for_slots(self, deadline: Deadline) -> int:
+    @property
+    def free_slots(self) -> int:
+        return self._concurrency - sum(each.running for each in self.consumers.copy())
+
+    def wait_for_slots(self, deadline: Deadline) -> None:
         while True:
             self.slot_freed.clear()
             deadline.check()
-            if free := self._concurrency - sum(len(each.jobs) for each in self.consumers.copy()):
-                return free
+            if self.free_slots:
+                return
             deadline.narrow(math.inf, self.slot_freed).sleep(math.inf)
 
-    def send(self, deadline: Deadline, request: Message, traceparent: str | None = None) -> Message:
+    @blocking
+    async def send(
+        self, deadline: Deadline, request: Message, traceparent: str | None = None
+    ) -> Message:
         """Retries a request until the deadline, and reports an outage now and then."""
-        body = {**request, "queue": self.queue}
+        body = request if "queue" in request else {**request, "queue": self.queue}
         while True:
             try:
                 attempts = deadline.narrow(STATE_TIMEOUT_S)
-                return self.session.request(body, attempts, QUEUE_SERVICE, traceparent=traceparent)
+                return await self.session.request(body, attempts, QUEUE_SERVICE, traceparent)
             except ClusterError as error:
                 if not error.retryable or not deadline.remaining:
                     raise
-                self.report(error)
+                await threaded(partial(self.report, error))
 
     def _stop(self, drained: Deadline) -> None:
         consumers = self.consumers.copy()
@@ -103,7 +118,8 @@ class Consumer:
     def __init__(self, worker: JobWorker, deadline: Deadline) -> None:
         sent_at = steady_time()
         opened = worker.send(deadline, {"op": "open"})
-        self.jobs: dict[str, Job] = {}
+        self.jobs: dict[str, Job] = {}  # Until they are settled.
+        self.running = 0  # Those of them that occupy a slot.
         self.ended = Cancellation()
         self._worker = worker
         self._id: str = opened["consumer"]
@@ -111,18 +127,25 @@ class Consumer:
         self._held_until = sent_at + self._lease_s
         self._retired = Cancellation()
         self._reason: ClusterError | None = None
-        self._changed = threading.Condition()  # Guards `jobs`, `_reason` and aborts.
+        self._done: dict[str, bytes] = {}  # The settlements that are not confirmed, by token.
+        self._unsent: deque[str] = deque()  # Those of them that are in no request yet.
+        self._is_take_due = True  # Whether a take will soon carry them.
+        self._is_settling = False  # Whether a thread sends them instead.
+        self._idle = threading.Event()  # Set while no job runs.
+        self._wake_at = math.inf  # Of `_supervise`.
+        self._changed = threading.Condition()  # Guards the fields above, and aborts.
         self._closing = threading.Lock()
         worker.consumers.add(self)
         worker.session.on_close.add(self.close)
         spawn(self._send_heartbeats)
         spawn(self._supervise)
 
-    def send(self, request: Message, traceparent: str | None = None) -> Message:
-        return self._worker.send(Deadline(None, self.ended), request, traceparent)
+    async def send(self, request: Message, traceparent: str | None = None) -> Message:
+        send = operation_of(self._worker.send)
+        return await send(Deadline(None, self.ended), request, traceparent)
 
-    def report(self, error: ClusterError) -> None:
-        self._worker.report(error)
+    async def report(self, error: ClusterError) -> None:
+        await threaded(partial(self._worker.report, error))
 
     def take_jobs(self, deadline: Deadline) -> None:
         """Starts jobs until it raises the reason to stop."""
@@ -131,10 +154,18 @@ class Consumer:
         take["workflows"] = True  # This library reads the records of jobs.
         try:
             while True:
-                take["max"] = self._worker.wait_for_slots(deadline)
-                reply = self._worker.send(deadline, take)
-                take["cursor"] = reply["cursor"]
-                self._start(reply)
+                self._worker.wait_for_slots(deadline)
+                with self._changed:
+                    take["max"] = self._worker.free_slots
+                    batch = self._next_batch()
+                    self._is_take_due = bool(batch)  # Without settlements, this take waits.
+                if batch:
+                    reply = self._send_batch(deadline, take, batch)
+                else:
+                    reply = self._worker.send(deadline, take)
+                if reply is not None:
+                    take["cursor"] = reply["cursor"]
+                    self._start(reply)
         except ClusterError as error:
             if not deadline.cancelled:
                 self.abort(error)
@@ -142,6 +173,8 @@ class Consumer:
         finally:
             with self._changed:
                 self._retired.set()
+                self._is_take_due = False
+                self._settle_without_take()
                 self._changed.notify()
 
     def abort(self, reason: ClusterError) -> None:
@@ -158,6 +191,9 @@ class Consumer:
         with self._closing:
             if self.ended.is_set():
                 return
+            with self._changed:
+                self._unsent = deque(self._done)  # Those in flight too: they may not arrive.
+            self._settle_all(deadline)
             with suppress(ClusterError):
                 self._worker.send(deadline, {"op": "close", "consumer": self._id})
             self.ended.set()
@@ -165,26 +201,127 @@ class Consumer:
         self._worker.consumers.discard(self)
 
     def _start(self, reply: Message) -> None:
+        queue, handler = self._worker.queue, self._worker.handler
         with self._changed:
             self.check_lease()  # After a pause, these jobs may belong to another consumer.
-            for delivery in [] if self._reason else reply["jobs"]:
-                job = Job(self._worker.queue, delivery, reply["runTimeoutMs"] / 1_000, self)
+            self._is_take_due = True
+            deliveries = [] if self._reason else reply["jobs"]
+            jobs = [Job(queue, each, reply["runTimeoutMs"] / 1_000, self) for each in deliveries]
+            self._idle.clear()
+            for job in jobs:
                 job.cancelled.is_due = self._has_expired
-                spawn(partial(self._run, job))
                 self.jobs[job.token] = job
-            self._changed.notify()
+                self.running += 1
+                try:
+                    if not isinstance(handler, AsyncJobHandler):
+                        spawn(partial(self._run, job, handler))
+                except RuntimeError:  # There are no more threads.
+                    self._forget(job)
+                    raise
+            if jobs and isinstance(handler, AsyncJobHandler):
+                Context().run(handler.start, jobs, self._end_task)
+            if jobs and jobs[0].deadline < self._wake_at:
+                self._changed.notify()
+        if jobs:
+            self._idle.wait(GATHER_S)
 
-    def _run(self, job: Job) -> None:
+    def _run(self, job: Job, handler: Callable[[Job], Any]) -> None:
+        self._end(job, outcome_of(job._call, handler))
+
+    def _end_task(self, job: Job, outcome: Outcome) -> None:
+        """Runs on the event loop, which must not block."""
+        if outcome.error is not None or not job._ends_at_once:
+            spawn(partial(self._end, job, outcome))
+        elif not self._share(job, outcome):
+            spawn(partial(self._conclude, job, outcome.value))
+
+    def _end(self, job: Job, outcome: Outcome) -> None:
+        if not self._share(job, outcome):
+            self._conclude(job, outcome.value)
+
+    def _share(self, job: Job, outcome: Outcome) -> bool:
+        """Ends the run. Returns whether its settlement now waits for a shared request."""
+        job._end_run(outcome.error)
+        settlement = job._shared_settlement(outcome.value)
+        if settlement is None:
+            return False
+        with self._changed:
+            self._done[job.token] = settlement
+            self._unsent.append(job.token)
+            self._free_slot()
+            self._settle_without_take()
+        return True
+
+    def _conclude(self, job: Job, result: Any) -> None:
         try:
-            job._run(self._worker.handler, self._worker.report_failure)
+            job._conclude(result, self._worker.report_failure)
         except ClusterError as error:
             if not self._reason:
                 self._worker.report(error)
         finally:
             with self._changed:
-                self.jobs.pop(job.token, None)
-                self._changed.notify()
+                self._forget(job)
+
+    def _forget(self, job: Job) -> None:
+        if self.jobs.pop(job.token, None) and self._done.pop(job.token, None) is None:
+            self._free_slot()
+        if not self.jobs and self._retired.is_set():
+            self._changed.notify()
+
+    def _free_slot(self) -> None:
+        self.running -= 1
+        if not self.running:
+            self._idle.set()
+        if not self._worker.slot_freed.is_set():
             self._worker.slot_freed.set()
+
+    def _next_batch(self) -> dict[str, bytes]:
+        batch: dict[str, bytes] = {}
+        size = 0
+        while self._unsent and len(batch) < BATCH_JOBS and size < SETTLEMENT_BYTES:
+            token = self._unsent.popleft()
+            if settlement := self._done.get(token):
+                batch[token] = settlement
+                size += len(settlement)
+        return batch
+
+    def _settle_without_take(self) -> None:
+        if self._unsent and not self._is_take_due and not self._is_settling:
+            self._is_settling = True
+            spawn(partial(self._settle_all, Deadline(None, self.ended)))
+
+    def _settle_all(self, deadline: Deadline) -> None:
+        while True:
+            with self._changed:
+                batch = self._next_batch()
+                if not batch:
+                    self._is_settling = False
+                    return
+            self._send_batch(deadline, {"op": "settle"}, batch)
+
+    def _send_batch(
+        self, deadline: Deadline, request: Message, batch: dict[str, bytes]
+    ) -> Message | None:
+        """Sends settlements with a request. Returns None if that failed.
+
+        A job whose settlement is not confirmed repeats it alone, and so meets only its own error.
+        """
+        body = EncodedBody({**request, "queue": self._worker.queue}, "settle", batch.values())
+        reply = None
+        try:
+            with suppress(ClusterError):
+                reply = self._worker.send(deadline, body)
+        finally:
+            refused = batch if reply is None else reply.get("refused", ())
+            with self._changed:
+                for job in filter(None, map(self.jobs.get, batch)):
+                    if job.token in refused:
+                        result = json.loads(batch[job.token])["result"]
+                        spawn(partial(self._conclude, job, result))
+                    else:
+                        job._writer.is_settled = True
+                        self._forget(job)
+        return reply
 
     def _has_expired(self) -> bool:
         return steady_time() >= self._held_until
@@ -206,6 +343,7 @@ class Consumer:
                         job._abort(is_timeout=True)
                     else:
                         wake_at = min(wake_at, job.deadline)
+                self._wake_at = wake_at
                 self._changed.wait(None if self._reason else wake_at - now)
                 self.check_lease()
         self.close(Deadline(HEARTBEAT_S))
@@ -215,7 +353,7 @@ class Consumer:
         try:
             while not self.ended.wait(min(HEARTBEAT_S, self._lease_s / 3)):
                 sent_at = steady_time()
-                reply = self.send({"op": "heartbeat", "consumer": self._id})
+                reply = complete(self.send({"op": "heartbeat", "consumer": self._id}))
                 with self._changed:
                     self.check_lease()  # A handler may have seen it expire.
                     self._held_until = sent_at + self._lease_s

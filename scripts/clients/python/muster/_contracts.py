@@ -171,7 +171,11 @@ class ServiceContract(Generic[Body, Result]):
             def handle(body: Any, call: Call) -> Any:
                 return _then(function(self._body.parse(body, "BAD_REQUEST"), call), finish)
 
-            return services.service(self.name)(handle)
+            async def ahandle(body: Any, call: Call) -> Any:
+                return await handle(body, call)
+
+            is_async = inspect.iscoroutinefunction(function)
+            return services.service(self.name)(ahandle if is_async else handle)
 
         return register
 

@@ -6,17 +6,30 @@ import math
 import queue
 import threading
 import time
-from contextlib import contextmanager, suppress
+import types
 from contextvars import ContextVar
 from functools import partial
-from typing import Any, Callable, Iterator
+from typing import Any, Callable, Generator
 
 from ._errors import ClusterError
 
-LOCK_POLL_S = 0.05  # A thread that waits for a mutex notices cancellation this late at most.
-
 # freezegun replaces `time.monotonic` and its aliases in modules, but only for some callers.
 steady_time = partial(time.monotonic)
+
+
+class Inbox:
+    """What a thread or a task waits on. Any thread, and a signal handler, may put."""
+
+    __slots__ = ("items", "on_put")
+
+    def __init__(self) -> None:
+        self.items: queue.SimpleQueue[Any] = queue.SimpleQueue()
+        self.on_put: Callable[[], object] | None = None
+
+    def put(self, item: Any) -> None:
+        self.items.put(item)
+        if on_put := self.on_put:
+            on_put()
 
 
 class Cancellation(threading.Event):
@@ -24,7 +37,7 @@ class Cancellation(threading.Event):
 
     def __init__(self) -> None:
         super().__init__()
-        self.told: list[queue.SimpleQueue[Any]] = []
+        self.told: list[Inbox] = []
 
     def set(self) -> None:
         super().set()
@@ -50,7 +63,7 @@ class Expiry(Cancellation):
         return self.is_set() or super().wait(timeout)
 
 
-# Set in a thread that works for an asyncio task, so that cancelling the task reaches any operation.
+# Set in whatever works for an asyncio task, so that cancelling the task reaches any operation.
 task_cancellation: ContextVar[Cancellation | None] = ContextVar("muster_task", default=None)
 
 
@@ -67,11 +80,18 @@ class Deadline:
 
     @property
     def cancelled(self) -> bool:
-        return any(event.is_set() for event in self._events)
+        for event in self._events:  # noqa: SIM110 - `any` takes three times as long.
+            if event.is_set():
+                return True
+        return False
 
     def narrow(self, timeout: float = math.inf, *events: Cancellation) -> Deadline:
         """Returns a deadline that ends with this one, or sooner."""
         return Deadline(min(timeout, self.remaining), *self._events, *events)
+
+    def unlimited(self) -> Deadline:
+        """Returns a deadline that ends only with this one's events."""
+        return Deadline(None, *self._events)
 
     def check(self) -> None:
         if self.cancelled:
@@ -79,27 +99,34 @@ class Deadline:
         if not self.remaining:
             raise ClusterError("TIMEOUT", "The operation timed out", True, started=False)
 
-    def receive(self, inbox: queue.SimpleQueue[Any]) -> Any:
-        """Returns the next item, or None if the deadline ends first."""
-        for event in self._events:
-            event.told.append(inbox)
+    def receive(self, inbox: Inbox) -> Any:
+        """Blocks for the next item. Returns None if the deadline ends first."""
+        self.listen(inbox)
         try:
             timeout = 0 if self.cancelled else self.remaining
-            with suppress(queue.Empty):
-                return inbox.get(timeout=None if timeout > threading.TIMEOUT_MAX else timeout)
+            return inbox.items.get(timeout=None if timeout > threading.TIMEOUT_MAX else timeout)
+        except queue.Empty:
             return None
         finally:
-            for event in self._events:
-                event.told.remove(inbox)
+            self.ignore(inbox)
 
     def sleep(self, seconds: float) -> None:
-        self.narrow(seconds).receive(queue.SimpleQueue())
+        self.narrow(seconds).receive(Inbox())
 
-    @contextmanager
-    def holding(self, mutex: threading.Lock) -> Iterator[None]:
-        while not mutex.acquire(timeout=min(LOCK_POLL_S, self.remaining)):
-            self.check()
-        try:
-            yield
-        finally:
-            mutex.release()
+    @types.coroutine
+    def wait(self, inbox: Inbox) -> Generator[tuple[Deadline, Inbox], Any, Any]:
+        """`receive` for an operation."""
+        return (yield self, inbox)
+
+    async def pause(self, seconds: float) -> None:
+        """`sleep` for an operation."""
+        await self.narrow(seconds).wait(Inbox())
+
+    def listen(self, inbox: Inbox) -> None:
+        """Has None put in the inbox on cancellation, until `ignore`."""
+        for event in self._events:
+            event.told.append(inbox)
+
+    def ignore(self, inbox: Inbox) -> None:
+        for event in self._events:
+            event.told.remove(inbox)

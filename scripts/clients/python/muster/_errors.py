@@ -8,6 +8,7 @@ from contextlib import suppress
 from typing import Any
 
 UNKNOWN = {"outcome": "unknown"}
+FOLLOWS_DOUBT = "followsDoubt"  # Marks a reply to a retry: an earlier attempt may yet take effect.
 ERROR_CHARACTERS = 4_096  # What the cluster keeps of an error.
 
 

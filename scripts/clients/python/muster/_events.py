@@ -8,11 +8,12 @@ from contextlib import suppress
 from typing import Any, Iterator, NamedTuple
 
 from ._codec import Message
-from ._deadline import Cancellation, Deadline
+from ._deadline import Cancellation, Deadline, task_cancellation
 from ._errors import ClusterError
+from ._operations import OperationMutex, blocking, operation_of
 from ._session import MAX_BACKOFF_S, Session
 from ._stream import Stream
-from ._threads import in_thread
+from ._threads import in_task
 
 
 class Event(NamedTuple):
@@ -38,8 +39,9 @@ class Subscription:
         self._closed = Cancellation()
         self._lifetime = Deadline(None, self._closed, session.closed)
         self._items: deque[Event | Lost] = deque()
-        self._reading = threading.Lock()
-        self._stream: Stream | None = self._open()
+        self._waiting = OperationMutex()
+        self._reading = threading.Lock()  # Makes taking a chunk and adding its items one step.
+        self._stream: Stream | None = None
 
     def __enter__(self) -> Subscription:
         return self
@@ -62,9 +64,9 @@ class Subscription:
         """The events that had arrived and were unread when it was closed; 0 until then."""
         if not self._lifetime.cancelled:
             return 0
-        with self._reading, suppress(ClusterError, StopIteration):
-            while self._stream:  # It is closed, so this does not block.
-                self._read()
+        with suppress(ClusterError):
+            while (stream := self._stream) and self._take_chunk(stream):
+                pass
         return sum(1 if isinstance(item, Event) else item.events or 0 for item in self._items)
 
     def close(self) -> None:
@@ -73,42 +75,59 @@ class Subscription:
         if stream := self._stream:
             stream.close()
 
-    def wait(self) -> bool:
+    @blocking
+    async def wait(self) -> bool:
         """Waits until `next` would not block. Returns False once closed."""
-        with self._reading:
-            while not self._items and not self._lifetime.cancelled:
-                try:
-                    self._read()
-                except ClusterError as error:
-                    if not error.retryable and not self._lifetime.cancelled:
-                        raise
-                    if self._stream is None:
-                        self._lifetime.sleep(MAX_BACKOFF_S)
-                    self._stream = None
+        if not self._items:
+            await self._waiting.acquire(Deadline(None, task_cancellation.get()))
+            try:
+                while not self._items and not self._lifetime.cancelled:
+                    await self._read()
+            finally:
+                self._waiting.release()
         return not self._lifetime.cancelled
 
-    def _read(self) -> None:
-        if self._stream is None:
-            self._stream = self._open()
-            self._items.append(Lost(None))
-            return
-        for item in next(self._stream):
-            if "topic" in item:
-                topic, traceparent = item["topic"], item.get("traceparent")
-                self._items.extend(Event(topic, body, traceparent) for body in item["bodies"])
-            else:
-                self._items.append(Lost(item["lost"]))
+    async def _read(self) -> None:
+        try:
+            if self._stream is None:
+                await self._open()
+                self._items.append(Lost(None))
+            elif not self._take_chunk(self._stream):
+                await self._stream._end.wait(self._stream._end.is_readable)
+        except ClusterError as error:
+            if not error.retryable and not self._lifetime.cancelled:
+                raise
+            if self._stream is None:
+                await self._lifetime.pause(MAX_BACKOFF_S)
+            self._stream = None
 
-    def _open(self) -> Stream:
+    def _take_chunk(self, stream: Stream) -> bool:
+        with self._reading:
+            chunk = stream._end.try_receive(_subscription_ended)
+            for item in chunk["body"] if chunk else ():
+                if "topic" in item:
+                    topic, traceparent = item["topic"], item.get("traceparent")
+                    self._items.extend([Event(topic, body, traceparent) for body in item["bodies"]])
+                else:
+                    self._items.append(Lost(item["lost"]))
+        return chunk is not None
+
+    async def _open(self) -> Subscription:
         self._session.deadline(None).check()
         call = {"type": "call", "service": "muster.subscribe", "body": self._request, "idle": 0}
-        stream = self._session.connector.stream(call, self._lifetime)
+        stream = await self._session.connector.stream(call, self._lifetime)
         try:
-            self.pattern = next(stream)["subscribed"]
+            while not (chunk := stream._end.try_receive(_subscription_ended)):
+                await stream._end.wait(stream._end.is_readable)
         except BaseException:
             stream.close()
             raise
-        return stream
+        self.pattern, self._stream = chunk["body"]["subscribed"], stream
+        return self
+
+
+def _subscription_ended() -> ClusterError:
+    return ClusterError("UNREACHABLE", "The member ended the subscription", True)
 
 
 class AsyncSubscription:
@@ -127,8 +146,9 @@ class AsyncSubscription:
         return self
 
     async def __anext__(self) -> Event | Lost:
-        is_ready = bool(self._subscription._items) or await in_thread(self._subscription.wait)
-        item = next(self._subscription, None) if is_ready else None
-        if item is None:
-            raise StopAsyncIteration
-        return item
+        subscription = self._subscription
+        while not subscription._lifetime.cancelled:
+            if subscription._items:
+                return subscription._items.popleft()
+            await in_task(operation_of(subscription.wait)())
+        raise StopAsyncIteration

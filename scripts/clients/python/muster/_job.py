@@ -8,15 +8,18 @@ from contextlib import contextmanager
 from datetime import datetime
 from typing import Any, Callable, Iterable, Iterator, NamedTuple
 
-from ._codec import Message, json_copy, milliseconds, without_none
+from ._codec import Message, encode_part, json_copy, milliseconds, without_none
 from ._deadline import Expiry, steady_time
 from ._errors import ClusterError, error_from, error_text
 from ._job_run import JobRun, Suspended
 from ._job_writer import JobHolder, JobWriter
 from ._kv import Compare
+from ._operations import blocking, complete
 from ._options import epoch_milliseconds
 from ._step_records import code_of, job_error_text
 from ._steps import STEP_BACKOFF_S, ChildOutcome, JobSteps, Signal, StepDriver
+
+SETTLEMENT_DEPTH = 4  # Its level in a message.
 
 
 class NewJob(NamedTuple):
@@ -74,7 +77,9 @@ class Job:
         self._holder = holder
         self._writer = JobWriter(self.token, holder, self.cancelled)
         self._is_timed_out = False
-        self._settler: threading.Thread | None = None  # Set once the handler has ended.
+        self._settler: threading.Thread | None = None  # Set while `_conclude` runs.
+        self._failure: BaseException | None = None
+        self._has_succeeded = False
         self._state = JobRun(self.cancelled)
         self._steps = JobSteps(self, holder, self._writer, self._state)
 
@@ -119,23 +124,24 @@ class Job:
         """
         return self._state.parallel(branches)
 
-    def log(self, message: object) -> None:
+    @blocking
+    async def log(self, message: object) -> None:
         """Adds a line to its log, which keeps the last 16 KiB. Does nothing during replay."""
-        self._steps.log(message)
+        await self._steps.log(message)
 
-    def save(self, checkpoint: Any) -> None:
+    @blocking
+    async def save(self, checkpoint: Any) -> None:
         """Replaces the checkpoint, which later attempts receive."""
-        with self._writer.mutex:
-            with self._storing("checkpoint"):
-                self._save(checkpoint=checkpoint)
-            self.checkpoint = json_copy(checkpoint)
+        await self._save_checkpoint(checkpoint)
 
-    def progress(self, progress: Any) -> None:
+    @blocking
+    async def progress(self, progress: Any) -> None:
         """Reports progress, for `Queue.job` to show."""
         with self._storing("progress"):
-            self._save(progress=progress)
+            await self._save(progress=progress)
 
-    def done(
+    @blocking
+    async def done(
         self,
         result: Any = None,
         *,
@@ -151,25 +157,30 @@ class Job:
         }
         with self._storing("result"):
             if any(then.values()):
-                self._end({"op": "complete", "token": self.token, "result": result, "then": then})
+                await self._end(
+                    {"op": "complete", "token": self.token, "result": result, "then": then}
+                )
             else:
-                self._settle(action="done", result=result)
+                await self._settle(action="done", result=result)
 
-    def fail(self, error: object = "The handler failed") -> None:
+    @blocking
+    async def fail(self, error: object = "The handler failed") -> None:
         """Fails this attempt."""
-        self._steps.retract_failures(error)
-        self._settle(action="fail", error=job_error_text(error))
+        await self._steps.retract_failures(error)
+        await self._settle(action="fail", error=job_error_text(error))
 
-    def dead(self, error: object = "The handler rejected the job") -> None:
+    @blocking
+    async def dead(self, error: object = "The handler rejected the job") -> None:
         """Gives up without further attempts."""
-        self._steps.retract_failures(error)
+        await self._steps.retract_failures(error)
         action = "fail" if self._steps.has_failed_to_compensate else "dead"
-        self._settle(action=action, error=job_error_text(error))
+        await self._settle(action=action, error=job_error_text(error))
 
-    def release(self, delay: float = 0) -> None:
+    @blocking
+    async def release(self, delay: float = 0) -> None:
         """Returns it to the queue without counting an attempt."""
-        self._steps.retract_failures(None)
-        self._settle(action="release", delayMs=milliseconds(delay))
+        await self._steps.retract_failures(None)
+        await self._settle(action="release", delayMs=milliseconds(delay))
 
     def _abort(self, is_timeout: bool = False) -> None:
         if not self._is_aborted:
@@ -178,37 +189,71 @@ class Job:
             self._on_abort()
             self._state.notify()
 
-    def _run(
-        self, handler: Callable[[Job], Any], on_failure: Callable[[BaseException, Job], object]
-    ) -> None:
-        result = None
-        failure: BaseException | None = None
-        try:
-            self._steps.load()
-            result = handler(self)
-            if inspect.iscoroutine(result):
-                result.close()
-                raise TypeError("The handler returned a coroutine: declare it with async def")
-        except BaseException as error:
-            failure = error
+    def _call(self, handler: Callable[[Job], Any]) -> Any:
+        if "workflow" in self.message:
+            complete(self._steps.load())
+        result = handler(self)
+        if inspect.iscoroutine(result):
+            result.close()
+            raise TypeError("The handler returned a coroutine: declare it with async def")
+        return result
+
+    @property
+    def _ends_at_once(self) -> bool:
+        """Whether `_end_run` will not block."""
+        return not self._state.running and not self._steps.has_unmoved_steps
+
+    def _end_run(self, failure: BaseException | None) -> None:
+        """Follows the handler, and decides whether the run has failed."""
         self._state.finish(has_failed=failure is not None)
-        if not self._writer.is_settled:
-            self._steps.finish()
+        if self._steps.has_unmoved_steps and not self._writer.is_settled:
+            complete(self._steps.finish())
         self._state.close()
         ending = self._state.ending
-        self._settler = threading.current_thread()
         if isinstance(ending, BaseException):
             failure = ending
         elif ending:
             failure = None
         elif failure is not None and self._steps.is_compensating and _is_cancellation(failure):
             failure = self._steps.unfinished_compensation()
+        self._failure = failure
         # A handler that returns after an abort may have left its work unfinished.
-        if failure is None and not self.cancelled.is_set() and not self._writer.is_settled:
+        self._has_succeeded = failure is None and not self.cancelled.is_set()
+
+    def _shared_settlement(self, result: Any) -> bytes | None:
+        """Returns the settlement of a job that is simply done. Others need `_conclude`."""
+        writer = self._writer
+        if (
+            not self._has_succeeded
+            or self._state.ending
+            or writer.is_settled
+            or not writer.turn.is_free
+        ):
+            return None
+        try:
+            done = {"token": self.token, "action": "done", "result": result}
+            return encode_part(done, SETTLEMENT_DEPTH)
+        except Exception:
+            return None
+
+    def _conclude(self, result: Any, on_failure: Callable[[BaseException, Job], object]) -> None:
+        """Settles the job with requests of its own, after `_end_run`."""
+        self._settler = threading.current_thread()
+        try:
+            self._settle_run(result, on_failure)
+        finally:
+            self._settler = None  # The thread goes on to other work.
+
+    def _settle_run(self, result: Any, on_failure: Callable[[BaseException, Job], object]) -> None:
+        failure, ending = self._failure, self._state.ending
+        if self._has_succeeded and not self._writer.is_settled:
             try:
-                if isinstance(ending, dict) and ending["action"] == "park":
-                    self._steps.save_notes()
-                self._settle(**ending) if isinstance(ending, dict) else self.done(result)
+                if isinstance(ending, dict):
+                    if ending["action"] == "park":
+                        complete(self._steps.save_notes())
+                    complete(self._settle(**ending))
+                else:
+                    self.done(result)
             except Exception as error:
                 failure = self._steps.failure_of("waits", error) if ending else error
         if self._writer.is_settled:
@@ -240,25 +285,31 @@ class Job:
     def _job_fields(self, jobs: Iterable[NewJob]) -> list[Message]:
         return [{"queue": self.queue, **job_fields(job)} for job in jobs]
 
-    def _save(self, **fields: Any) -> None:
-        with self._writer.mutex:
+    async def _save_checkpoint(self, checkpoint: Any) -> None:
+        async with self._writer.turn:
+            with self._storing("checkpoint"):
+                await self._save(checkpoint=checkpoint)
+            self.checkpoint = json_copy(checkpoint)
+
+    async def _save(self, **fields: Any) -> None:
+        async with self._writer.turn:
             self._check_unsuspended()
-            self._holder.send({"op": "save", **self._writer.next_write(), **fields})
+            await self._holder.send({"op": "save", **self._writer.next_write(), **fields})
 
     def _check_unsuspended(self) -> None:
         if self._state.ending is not None and threading.current_thread() is not self._settler:
             raise Suspended
 
-    def _settle(self, **fields: Any) -> None:
-        self._end({"op": "settle", "settle": [{"token": self.token, **fields}]})
+    async def _settle(self, **fields: Any) -> None:
+        await self._end({"op": "settle", "settle": [{"token": self.token, **fields}]})
 
-    def _end(self, request: Message) -> None:
-        with self._writer.mutex:
+    async def _end(self, request: Message) -> None:
+        async with self._writer.turn:
             self._check_unsuspended()
             if self._writer.is_settled:
                 raise ClusterError("NOT_HELD", f"Job {self.id} was already settled")
             try:
-                if refused := self._holder.send(request, self.traceparent).get("refused"):
+                if refused := (await self._holder.send(request, self.traceparent)).get("refused"):
                     raise error_from(refused[self.token])
             except ClusterError as error:
                 # `settled` means that an attempt whose reply was lost took effect.

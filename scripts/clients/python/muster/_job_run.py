@@ -10,7 +10,7 @@ from typing import Any, Callable, Iterator, NoReturn, Sequence
 
 from ._codec import Message
 from ._deadline import Cancellation
-from ._threads import spawn
+from ._pool import spawn
 
 DRAIN_S = 10  # For running jobs at shutdown, and for the running steps of a run that has ended.
 

@@ -7,6 +7,7 @@ from typing import Any, Callable, Iterable, Literal, NamedTuple
 
 from ._codec import Message, without_none
 from ._errors import error_from
+from ._operations import blocking
 from ._session import STATE_TIMEOUT_S, Session
 from ._watch import Watch
 
@@ -66,17 +67,19 @@ class KV:
     def __init__(self, session: Callable[[], Session]) -> None:
         self._session = session
 
-    def __call__(self, op: str, **fields: Any) -> Message:
+    @blocking
+    async def __call__(self, op: str, **fields: Any) -> Message:
         """Sends one raw request of the protocol, without retries: `kv("get", key="color")`."""
         session = self._session()
         call = {"type": "call", "service": "muster.kv", "body": {"op": op, **fields}}
         deadline = session.deadline(5 + fields.get("waitMs", 0) / 1_000)
-        answer: Message = session.connector.ask(call, deadline)
+        answer: Message = await session.connector.ask(call, deadline)
         if not answer["ok"]:
             raise error_from(answer["error"])
         return answer
 
-    def get(
+    @blocking
+    async def get(
         self,
         key: str,
         *,
@@ -87,10 +90,11 @@ class KV:
         """Returns the entry, or None. A `stale` read needs no quorum and may be out of date."""
         session = self._session()
         query = without_none(op="get", key=key, revision=revision, stale=stale)
-        found = session.request(query, session.deadline(timeout))["result"]["entry"]
+        found = (await session.request(query, session.deadline(timeout)))["result"]["entry"]
         return _entry_from(found) if found else None
 
-    def list(
+    @blocking
+    async def list(
         self,
         prefix: str = "",
         *,
@@ -104,25 +108,28 @@ class KV:
         query = without_none(op="list", prefix=prefix, revision=revision, stale=stale)
         entries: builtins.list[Entry] = []
         while True:
-            page = session.request(query, deadline)
+            page = await session.request(query, deadline)
             entries.extend(map(_entry_from, page["result"]["entries"]))
             if not page["result"]["more"]:
                 return entries
             query = {"revision": page["revision"], **query, "after": entries[-1].key}
 
-    def put(
+    @blocking
+    async def put(
         self, key: str, value: Any, *, lease: int | None = None, timeout: float = STATE_TIMEOUT_S
     ) -> int:
         """Writes a key and returns the revision. With a lease's id, the key ends with the lease."""
-        return int(self._apply(Op.put(key, value, lease=lease), timeout)["revision"])
+        return int((await self._apply(Op.put(key, value, lease=lease), timeout))["revision"])
 
-    def delete(
+    @blocking
+    async def delete(
         self, key: str | None = None, *, prefix: str | None = None, timeout: float = STATE_TIMEOUT_S
     ) -> int:
         """Deletes a key, or all keys with a prefix, and returns how many there were."""
-        return int(self._apply(Op.delete(key, prefix=prefix), timeout)["result"]["deleted"])
+        return int((await self._apply(Op.delete(key, prefix=prefix), timeout))["result"]["deleted"])
 
-    def compare_and_set(
+    @blocking
+    async def compare_and_set(
         self,
         key: str,
         value: Any,
@@ -137,9 +144,10 @@ class KV:
             raise TypeError("Pass either revision or expected")
         expect = {"value": expected} if revision is None else {"revision": revision}
         command = {**Op.put(key, value, lease=lease), "type": "cas", "expect": expect}
-        return bool(self._apply(command, timeout)["result"]["succeeded"])
+        return bool((await self._apply(command, timeout))["result"]["succeeded"])
 
-    def transaction(
+    @blocking
+    async def transaction(
         self,
         compare: Iterable[Compare] = (),
         then: Iterable[Message] = (),
@@ -150,12 +158,13 @@ class KV:
         """Atomically runs `then` if all conditions hold, and `otherwise` if not."""
         conditions = [condition._asdict() for condition in compare]
         command = {"type": "transaction", "if": conditions, "then": [*then], "else": [*otherwise]}
-        answer = self._apply(command, timeout)
+        answer = await self._apply(command, timeout)
         outcome, revision = answer["result"], answer["revision"]
         results = [_operation_result(result, revision) for result in outcome["results"]]
         return TransactionResult(outcome["succeeded"], revision, results)
 
-    def watch(
+    @blocking
+    async def watch(
         self,
         key: str | None = None,
         *,
@@ -166,11 +175,13 @@ class KV:
         """Watches from now on, or from a revision. `timeout` covers only the start."""
         session = self._session()
         query = {**_key_or_prefix(key, prefix), **without_none(fromRevision=from_revision)}
-        return Watch(session, query, session.deadline(timeout))
+        watch = Watch(session, query)
+        await watch._poll(0, session.deadline(timeout))  # Fixes the starting revision.
+        return watch
 
-    def _apply(self, command: Message, timeout: float) -> Message:
+    async def _apply(self, command: Message, timeout: float) -> Message:
         session = self._session()
-        return session.apply(command, session.deadline(timeout))
+        return await session.apply(command, session.deadline(timeout))
 
 
 def _key_or_prefix(key: str | None, prefix: str | None) -> Message:

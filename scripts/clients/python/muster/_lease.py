@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from ._deadline import Cancellation, Deadline, Expiry, steady_time
 from ._errors import ClusterError
+from ._operations import blocking, complete
+from ._pool import spawn
 from ._session import CLEANUP_S, Session
-from ._threads import spawn
 
 LEASE_TTL_S = 10.0
 LEASE_MARGIN_S = 0.2  # The most that a jump of the master's clock takes from a lease.
@@ -18,17 +19,14 @@ class Lease:
     is later, so the holder gives up first.
     """
 
-    def __init__(self, session: Session, ttl: float, deadline: Deadline) -> None:
-        if not 0.5 <= ttl <= 86_400:
-            raise ValueError(f"Invalid ttl {ttl}: it must be 0.5 to 86400 seconds")
+    def __init__(self, session: Session, id: int, ttl: float, asked_at: float) -> None:
+        self.id = id
         self.ttl = ttl
         self.lost = Expiry()  # Set on loss, not on `revoke`.
         self.ended = Cancellation()  # Set on either.
         self._session = session
         self._failure = "it was not renewed in time"
-        self._renewed_at = steady_time()
-        grant = {"type": "lease-grant", "ttlMs": round(ttl * 1_000)}
-        self.id: int = session.apply(grant, deadline.narrow(self._remaining))["result"]["lease"]
+        self._renewed_at = asked_at
         self.lost.is_due = lambda: self._remaining <= 0 and not self.ended.is_set()
         session.on_close.add(self._on_client_close)
         spawn(self._keep_alive)
@@ -56,12 +54,13 @@ class Lease:
             reason = "this process is a fork" if self._session.is_inherited else self._failure
             raise ClusterError("LEASE_NOT_FOUND", f"Lease {self.id} is not held: {reason}")
 
-    def revoke(self) -> bool:
+    @blocking
+    async def revoke(self) -> bool:
         """Ends the lease. Returns whether the cluster confirmed that; if not, it expires."""
         if self._session.is_inherited or self.ended.is_set():
             return False
         self._end("it was revoked")
-        return self._send_revoke(Deadline(CLEANUP_S))
+        return await self._send_revoke(Deadline(CLEANUP_S))
 
     @property
     def _remaining(self) -> float:
@@ -80,19 +79,18 @@ class Lease:
 
     def _on_client_close(self, deadline: Deadline) -> None:
         self._lose("the client was closed")
-        self._send_revoke(deadline)
+        complete(self._send_revoke(deadline))
 
-    def _send_revoke(self, deadline: Deadline) -> bool:
+    async def _send_revoke(self, deadline: Deadline) -> bool:
         try:
-            self._session.apply({"type": "lease-revoke", "lease": self.id}, deadline)
+            await self._session.apply({"type": "lease-revoke", "lease": self.id}, deadline)
         except ClusterError:
             return False
         return True
 
     def _keep_alive(self) -> None:
         while not self.ended.wait(self._renewed_at + self.ttl / 3 - steady_time()):
-            # In another thread, so that a blocked DNS lookup or write cannot delay the notice.
-            spawn(self._renew).join(self._remaining)
+            self._renew()
             if self._remaining <= 0:
                 self._lose("it was not renewed in time")
 
@@ -101,7 +99,7 @@ class Lease:
         command = {"type": "keep-alive", "leases": [self.id]}
         deadline = Deadline(self._remaining, self.ended, self._session.closed)
         try:
-            answer = self._session.apply_idempotent(command, deadline)
+            answer = complete(self._session.apply_idempotent(command, deadline))
         except ClusterError as error:
             self._lose(f"it could not be renewed ({error})")
             return
@@ -109,3 +107,12 @@ class Lease:
             self._lose("it has ended in the cluster")
         elif self.held:
             self._renewed_at = sent_at
+
+
+async def grant_lease(session: Session, ttl: float, deadline: Deadline) -> Lease:
+    if not 0.5 <= ttl <= 86_400:
+        raise ValueError(f"Invalid ttl {ttl}: it must be 0.5 to 86400 seconds")
+    asked_at = steady_time()
+    grant = {"type": "lease-grant", "ttlMs": round(ttl * 1_000)}
+    answer = await session.apply(grant, deadline.narrow(ttl - LEASE_MARGIN_S))
+    return Lease(session, answer["result"]["lease"], ttl, asked_at)

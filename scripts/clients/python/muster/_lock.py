@@ -6,7 +6,8 @@ import math
 
 from ._deadline import Deadline
 from ._errors import ClusterError
-from ._lease import Lease
+from ._lease import Lease, grant_lease
+from ._operations import operation_of
 from ._session import Session
 from ._watch import POLL_MS
 
@@ -37,16 +38,18 @@ class Lock:
         return self.lease.revoke()
 
 
-def acquire_lock(session: Session, name: str, ttl: float, wait: bool, deadline: Deadline) -> Lock:
-    lease = Lease(session, ttl, deadline)
+async def acquire_lock(
+    session: Session, name: str, ttl: float, wait: bool, deadline: Deadline
+) -> Lock:
+    lease = await grant_lease(session, ttl, deadline)
     try:
-        token = _claim(session, name, lease.id, wait, deadline.narrow(math.inf, lease.lost))
+        token = await _claim(session, name, lease.id, wait, deadline.narrow(math.inf, lease.lost))
         lease.check()
         return Lock(name, token, lease)
     except BaseException as error:
         if lease.lost.is_set() and not deadline.cancelled:
             lease.check()
-        lease.revoke()  # Gives up the place in the queue.
+        await operation_of(lease.revoke)()  # Gives up the place in the queue.
         if isinstance(error, ClusterError) and error.code == "TIMEOUT":
             raise ClusterError(
                 "TIMEOUT", f'Timed out waiting for the lock "{name}"', True
@@ -54,10 +57,10 @@ def acquire_lock(session: Session, name: str, ttl: float, wait: bool, deadline: 
         raise
 
 
-def _claim(session: Session, name: str, lease: int, wait: bool, deadline: Deadline) -> int:
+async def _claim(session: Session, name: str, lease: int, wait: bool, deadline: Deadline) -> int:
     command = {"type": "lock-acquire", "name": name, "lease": lease, "wait": wait}
     while True:
-        answer = session.apply(command, deadline)
+        answer = await session.apply(command, deadline)
         claim = answer["result"]
         if claim["state"] == "held":
             return int(claim["token"])
@@ -65,13 +68,13 @@ def _claim(session: Session, name: str, lease: int, wait: bool, deadline: Deadli
             raise ClusterError(
                 "LOCKED", f'The lock "{name}" is held', True, {"holder": claim["holder"]}
             )
-        _await_change(session, claim["key"], answer["revision"] + 1, deadline)
+        await _await_change(session, claim["key"], answer["revision"] + 1, deadline)
 
 
-def _await_change(session: Session, key: str, revision: int, deadline: Deadline) -> None:
+async def _await_change(session: Session, key: str, revision: int, deadline: Deadline) -> None:
     query = {"op": "watch", "key": key, "fromRevision": revision, "waitMs": POLL_MS}
     try:
-        while not (answer := session.request(query, deadline))["events"]:
+        while not (answer := await session.request(query, deadline))["events"]:
             query["fromRevision"] = answer["nextRevision"]
     except ClusterError as error:
         if error.code != "COMPACTED":

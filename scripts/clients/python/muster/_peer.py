@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import queue
 import sys
 import threading
 from functools import partial
@@ -12,7 +11,7 @@ from typing import Any, Awaitable, Callable, ContextManager, Mapping
 from ._ahead import CallsAhead
 from ._channel import Channel
 from ._codec import Message, decode, encode
-from ._deadline import Cancellation, Deadline, steady_time, task_cancellation
+from ._deadline import Cancellation, Deadline, Inbox, steady_time, task_cancellation
 from ._errors import (
     ERROR_CHARACTERS,
     UNKNOWN,
@@ -22,11 +21,13 @@ from ._errors import (
     log_error,
     unwrap,
 )
+from ._operations import T, blocking, operation_of
 from ._options import check_call_options
 from ._orms import AsyncEnlistment, DjangoEnlistment, blocking_enlistment, django_using
 from ._participant import BRANCH_SERVICE, Branch, Participant
+from ._pool import spawn
 from ._stream import AsyncStream, Stream, StreamEnd
-from ._threads import T, in_thread, spawn
+from ._threads import CoroutineRunner, Outcome, cancelled_outcome, in_task, in_thread
 
 MAX_CALL_S = 3_600  # The protocol's longest timeout.
 MAX_STREAM_S = 315_360_000  # The same for a stream, where it stands for no timeout.
@@ -140,7 +141,8 @@ class Call:
         """`stream` for async handlers, to be used with `async with`."""
         return AsyncStream(self.stream(service, body, timeout, **options))
 
-    def call(
+    @blocking
+    async def call(
         self, service: str, body: Any = None, timeout: float = MAX_CALL_S, **options: Any
     ) -> Any:
         """Calls another service, with this call's deadline, cancellation, trace and transaction."""
@@ -149,9 +151,9 @@ class Call:
         timeout = min(timeout, self.deadline - steady_time())
         deadline = Deadline(timeout, self.cancelled, task_cancellation.get())
         if self._branch is None or not options["tx"]:
-            return self._node.ask(options, deadline)
+            return await self._node.ask(options, deadline)
         with self._branch.calls.track(service):
-            return self._node.ask(options, deadline)
+            return await self._node.ask(options, deadline)
 
     def publish(self, topic: str, body: Any = None, *, wait: bool = False) -> None:
         """Publishes an event within this call's trace; see `Client.publish`."""
@@ -173,10 +175,43 @@ class Call:
         self, service: str, body: Any = None, timeout: float = MAX_CALL_S, **options: Any
     ) -> Any:
         """`call` for async handlers."""
-        return await in_thread(lambda: self.call(service, body, timeout, **options))
+        return await in_task(operation_of(self.call)(service, body, timeout, **options))
 
 
 Handlers = Mapping[str, Callable[[Any, Call], Any]]
+
+
+class AsyncHandler:
+    """A handler that is declared async, so that no thread needs to wait for it."""
+
+    def __init__(self, function: Callable[[Any, Call], Any], runner: CoroutineRunner) -> None:
+        self._function, self._runner = function, runner
+
+    def __call__(self, body: Any, call: Call) -> Any:
+        return self._runner.run(self._function(body, call), call.cancelled)
+
+    def start(self, call: Call, on_end: Callable[[Outcome], object]) -> None:
+        """Calls `on_end` once: at the latest on cancellation, even if the loop is blocked."""
+        once, cancellation = [on_end], Inbox()
+
+        def end(outcome: Outcome) -> None:
+            try:
+                first = once.pop()
+            except IndexError:
+                return
+            call.cancelled.told.remove(cancellation)
+            cancellation.on_put = None
+            first(outcome)
+
+        def cancel() -> None:
+            task.cancel()
+            end(cancelled_outcome())
+
+        call.cancelled.told.append(cancellation)
+        task = self._runner.start(partial(self._function, call.message.get("body"), call), end)
+        cancellation.on_put = cancel
+        if call.cancelled.is_set():
+            cancel()
 
 
 class Peer:
@@ -190,7 +225,7 @@ class Peer:
         self.serving: dict[int, Call] = {}
         self.on_members: Callable[[Message], None] | None = None  # For an answer without an id.
         self.handlers: dict[str, Callable[[Any, Call], Any]] = {}
-        self._pending: dict[int, queue.SimpleQueue[Any] | StreamEnd] = {}
+        self._pending: dict[int, Inbox | StreamEnd] = {}
         self._ahead = CallsAhead()
         self._ids = iter(range(1, 2**53))
         self._reading, self._writing = threading.Lock(), threading.Lock()
@@ -214,19 +249,19 @@ class Peer:
         """Returns whether the whole message was written."""
         return self._write(encode(message))
 
-    def ask(self, message: Message, deadline: Deadline) -> Any:
+    async def ask(self, message: Message, deadline: Deadline) -> Any:
         """Sends a request once and returns its answer."""
         deadline.check()
         number, answer = next(self._ids), None
         timeout_ms = max(1, int(min(deadline.remaining, MAX_CALL_S) * 1_000))
         data = encode({**message, "id": number, "timeoutMs": timeout_ms})
-        inbox: queue.SimpleQueue[Any] = queue.SimpleQueue()
+        inbox = Inbox()
         self._pending[number] = inbox
         self._silent_since = min(self._silent_since, steady_time())
         try:
             if self._is_closed or not self._write(data):
                 raise NotSentError("UNREACHABLE", "The connection is closed", True, started=False)
-            answer = deadline.receive(inbox)
+            answer = await deadline.wait(inbox)
             if answer is not None:
                 return unwrap(answer)
             if deadline.cancelled:
@@ -265,16 +300,16 @@ class Peer:
         self.retired.set()
         self._close_if_drained()
 
-    def close(self) -> None:
+    def close(self, when_written: bool = False) -> None:
         self._is_closed = True
         self.retired.set()
-        self.channel.shutdown()
+        self.channel.shutdown(when_written)
 
     def _close_if_drained(self) -> None:
         if self.retired.is_set():
             with self._writing:  # Otherwise a request could be sent between check and close.
                 if not self._pending and not self.serving:
-                    self.close()
+                    self.close(when_written=True)
 
     def _write(self, data: bytes) -> bool:
         with self._writing:
@@ -292,13 +327,15 @@ class Peer:
             # Dispatching under the mutex keeps a cancel from overtaking its call.
             with self._reading:
                 try:
-                    call = self._dispatch(self.read())
+                    call = None
+                    while call is None or self._start_task(call):
+                        call = self._dispatch(self.read())
                 except (OSError, ValueError) as error:
                     self._abort(error)
                     return
-            if call and call._branch and call._branch.users > 1:
+            if call._branch and call._branch.users > 1:
                 spawn(partial(self._serve, call))  # It shares a slot, so no thread is reserved.
-            elif call:
+            else:
                 self._serve(call)
 
     def _dispatch(self, message: Message) -> Call | None:
@@ -346,15 +383,33 @@ class Peer:
             self.participant.disconnect()
         self.ended.set()
 
-    def _serve(self, call: Call) -> None:
-        self._answer(call)
-        while (number := self._ahead.leave()) is not None:
-            self._answer(self.serving[number])
+    def _serve(self, call: Call | None) -> None:
+        while call:
+            call = self._finish(call, partial(self._handle, call))
 
-    def _answer(self, call: Call) -> None:
+    def _start_task(self, call: Call) -> bool:
+        """Returns False if the call needs a thread. One in a transaction does, for its branch."""
+        if not isinstance(call._handler, AsyncHandler) or call._branch:
+            return False
+
+        def finish(outcome: Outcome) -> None:
+            if following := self._finish(call, outcome.result):
+                spawn(partial(self._serve, following))
+
+        call._handler.start(call, finish)
+        return True
+
+    def _finish(self, call: Call, handle: Callable[[], Any]) -> Call | None:
+        """Answers a call, and returns the one that a thread must serve in its place."""
+        self._answer(call, handle)
+        number = self._ahead.leave()
+        following = None if number is None else self.serving[number]
+        return None if following is None or self._start_task(following) else following
+
+    def _answer(self, call: Call, handle: Callable[[], Any]) -> None:
         number, details = call.message["id"], None
         try:
-            body = self._handle(call)
+            body = handle()
             if call.is_stream:  # A handler that was stopped must not look as if it had finished.
                 Deadline(None, call.cancelled).check()
             reply = {"type": "reply", "id": number, "body": body}

@@ -10,19 +10,19 @@ import sys
 from datetime import datetime
 from typing import Any, Callable, Iterable, NamedTuple
 
-from ._async_job import blocking_job_handler
+from ._async_job import AsyncJobHandler
 from ._codec import Message, milliseconds, without_none
-from ._consumer import QUEUE_SERVICE, JobWorker
+from ._consumer import BATCH_JOBS, JobWorker
 from ._deadline import Cancellation
 from ._errors import ClusterError, log_error
 from ._job import Job, NewJob, job_fields
 from ._job_run import DRAIN_S
+from ._operations import blocking, operation_of
 from ._options import epoch_milliseconds
-from ._session import STATE_TIMEOUT_S, Session
+from ._session import QUEUE_SERVICE, STATE_TIMEOUT_S, Session
 from ._sigterm import SIGTERM_DRAIN
 from ._threads import CoroutineRunner
 
-BATCH_JOBS = 1_000  # The most in one request, and that one consumer holds.
 MAX_RETRY_S = 30  # Half of the time for which the cluster remembers a request id.
 RESULT_WAIT_S = 20  # The protocol's longest poll.
 RESULT_MARGIN_S = 1  # For the reply to a poll.
@@ -46,7 +46,7 @@ class EnqueuedJob(NamedTuple):
     duplicate: bool
 
 
-def queue_request(
+async def queue_request(
     session: Session,
     op: str,
     timeout: float = STATE_TIMEOUT_S,
@@ -56,7 +56,7 @@ def queue_request(
     if op in ("put", "retry", "move", "purge", "signal", "rerun", "schedule-run"):
         fields["requestId"] = os.urandom(16).hex()
     deadline = session.deadline(min(float(timeout), MAX_RETRY_S))  # Not MUSTER_TIMEOUT.
-    return session.request(
+    return await session.request(
         without_none(op=op, **fields), deadline, QUEUE_SERVICE, traceparent=traceparent
     )
 
@@ -73,6 +73,10 @@ def _option_fields(options: Message) -> Message:
         else:
             fields[field] = value
     return fields
+
+
+def _is_async(handler: Callable[..., Any]) -> bool:
+    return any(map(inspect.iscoroutinefunction, (handler, type(handler).__call__)))
 
 
 def _print_error(error: ClusterError) -> None:
@@ -93,31 +97,38 @@ class Queue:
         self.name = name
         self._session = session
 
-    def create(self, **options: Any) -> Message:
+    @blocking
+    async def create(self, **options: Any) -> Message:
         """Creates it unless it exists with these options, such as `attempts=3, backoff=0.5`."""
-        return self._ask("create", options=_option_fields(options))
+        return await self._ask("create", options=_option_fields(options))
 
-    def alter(self, **options: Any) -> Message:
+    @blocking
+    async def alter(self, **options: Any) -> Message:
         """Changes options. None removes a limit such as `rate`, `history` or `to`."""
-        return self._ask("alter", options=_option_fields(options))
+        return await self._ask("alter", options=_option_fields(options))
 
-    def show(self) -> Message:
+    @blocking
+    async def show(self) -> Message:
         """Returns its settings and statistics."""
-        return self._ask("show")
+        return await self._ask("show")
 
-    def pause(self) -> Message:
+    @blocking
+    async def pause(self) -> Message:
         """Stops deliveries. Puts still succeed."""
-        return self._ask("pause")
+        return await self._ask("pause")
 
-    def resume(self) -> Message:
+    @blocking
+    async def resume(self) -> Message:
         """Resumes deliveries."""
-        return self._ask("resume")
+        return await self._ask("resume")
 
-    def delete(self, *, force: bool = False) -> int:
+    @blocking
+    async def delete(self, *, force: bool = False) -> int:
         """Deletes it, with its jobs only if forced, and returns their number."""
-        return int(self._ask("delete", force=force)["count"])
+        return int((await self._ask("delete", force=force))["count"])
 
-    def put(
+    @blocking
+    async def put(
         self,
         body: Any,
         *,
@@ -126,9 +137,18 @@ class Queue:
         **options: Any,
     ) -> EnqueuedJob:
         """Enqueues a job. The options are the fields of `NewJob`."""
-        return self.put_many([NewJob(body, **options)], timeout=timeout, traceparent=traceparent)[0]
+        job = NewJob(body, **options)
+        # A request has one trace. In PostgreSQL, an id may wait for an application's transaction.
+        if traceparent is not None or job.id is not None or job.queue is not None:
+            put_many = operation_of(self.put_many)
+            return (await put_many([job], timeout=timeout, traceparent=traceparent))[0]
+        session, timeout = self._session(), min(float(timeout), MAX_RETRY_S)
+        deadline = session.deadline(timeout)
+        enqueued = await session.puts.put(self.name, job_fields(job), timeout, deadline)
+        return EnqueuedJob(enqueued["id"], enqueued["duplicate"])
 
-    def put_many(
+    @blocking
+    async def put_many(
         self,
         jobs: Iterable[NewJob],
         *,
@@ -140,10 +160,11 @@ class Queue:
         for fields in batch:
             if fields.get("queue") == self.name:
                 del fields["queue"]
-        reply = self._ask("put", jobs=batch, timeout=timeout, traceparent=traceparent)
+        reply = await self._ask("put", jobs=batch, timeout=timeout, traceparent=traceparent)
         return [EnqueuedJob(job["id"], job["duplicate"]) for job in reply["jobs"]]
 
-    def result(
+    @blocking
+    async def result(
         self, id: str, *, timeout: float | None = None, cancelled: Cancellation | None = None
     ) -> Any:
         """Waits for a job's result. Raises JOB_FAILED if it is dead or cancelled."""
@@ -153,7 +174,7 @@ class Queue:
             wait_ms = milliseconds(min(deadline.remaining, RESULT_WAIT_S))
             poll = {"op": "result", "queue": self.name, "id": id, "waitMs": wait_ms}
             answered = session.deadline(deadline.remaining + RESULT_MARGIN_S, cancelled)
-            job = session.request(poll, answered, QUEUE_SERVICE)
+            job = await session.request(poll, answered, QUEUE_SERVICE)
             if job["state"] == "done":
                 return job["result"]
             if job["state"] in ("dead", "cancelled"):
@@ -163,24 +184,28 @@ class Queue:
             if not deadline.remaining:
                 raise ClusterError("TIMEOUT", f"Job {id} did not finish within {timeout} s", True)
 
-    def job(self, id: str) -> Message:
+    @blocking
+    async def job(self, id: str) -> Message:
         """Describes a job."""
-        return self._ask("job", id=id)
+        return await self._ask("job", id=id)
 
-    def steps(self, id: str) -> list[Message]:
+    @blocking
+    async def steps(self, id: str) -> list[Message]:
         """Returns all records of a job's steps and waits, in order."""
         records: list[Message] = []
         page: Message = {"next": 0}
         while page["next"] is not None:
-            page = self._ask("steps", id=id, **{"from": page["next"]})
+            page = await self._ask("steps", id=id, **{"from": page["next"]})
             records += page["records"]
         return records
 
-    def timeline(self, id: str) -> Message:
+    @blocking
+    async def timeline(self, id: str) -> Message:
         """Returns a job's attempts, log and mailbox, and why it is not running."""
-        return self._ask("timeline", id=id)
+        return await self._ask("timeline", id=id)
 
-    def signal(
+    @blocking
+    async def signal(
         self,
         id: str,
         name: str,
@@ -190,16 +215,18 @@ class Queue:
         timeout: float = STATE_TIMEOUT_S,
     ) -> EnqueuedJob:
         """Sends a signal for `Job.wait_for`. A repeated `signal_id` makes it a duplicate."""
-        job = self._ask(
+        job = await self._ask(
             "signal", id=id, name=name, value=value, signalId=signal_id, timeout=timeout
         )
         return EnqueuedJob(job["id"], job["duplicate"])
 
-    def rerun(self, id: str, *, from_step: str | None = None) -> str:
+    @blocking
+    async def rerun(self, id: str, *, from_step: str | None = None) -> str:
         """Runs a job again from a step, by default from its start, and returns its id."""
-        return str(self._ask("rerun", id=id, **{"from": from_step})["id"])
+        return str((await self._ask("rerun", id=id, **{"from": from_step}))["id"])
 
-    def peek(
+    @blocking
+    async def peek(
         self,
         state: str = "ready",
         *,
@@ -210,34 +237,38 @@ class Queue:
     ) -> Message:
         """Returns `jobs` without taking them, and `next`: the `after` of the following page."""
         since_ms = epoch_milliseconds("since", since)
-        return self._ask(
+        return await self._ask(
             "peek", state=state, limit=limit, after=after, since=since_ms, reverse=reverse or None
         )
 
-    def cancel(self, id: str, *, kill: bool = False) -> str:
+    @blocking
+    async def cancel(self, id: str, *, kill: bool = False) -> str:
         """Cancels a job and returns its state. A running job is signalled, and never retried.
 
         One with a step or wait runs again and gets one CANCELLED error, unless it is killed.
         """
-        return str(self._ask("cancel", id=id, kill=kill or None)["state"])
+        return str((await self._ask("cancel", id=id, kill=kill or None))["state"])
 
-    def retry(self, state: str | None = None, *, ids: list[str] | None = None) -> int:
+    @blocking
+    async def retry(self, state: str | None = None, *, ids: list[str] | None = None) -> int:
         """Makes dead (default) or delayed jobs ready now, and returns their number."""
-        return self._in_batches(
+        return await self._in_batches(
             "retry", state="dead" if state is None and ids is None else state, ids=ids
         )
 
-    def move(self, to: str, state: str | None = None, *, ids: list[str] | None = None) -> int:
+    @blocking
+    async def move(self, to: str, state: str | None = None, *, ids: list[str] | None = None) -> int:
         """Moves jobs to another queue, and returns their number."""
-        return self._in_batches("move", to=to, state=state, ids=ids)
+        return await self._in_batches("move", to=to, state=state, ids=ids)
 
-    def purge(self, state: str | None = None, *, ids: list[str] | None = None) -> int:
+    @blocking
+    async def purge(self, state: str | None = None, *, ids: list[str] | None = None) -> int:
         """Deletes jobs, and returns their number."""
-        return self._in_batches("purge", state=state, ids=ids)
+        return await self._in_batches("purge", state=state, ids=ids)
 
     def work(
         self,
-        handler: Callable[[Any], Any],
+        handler: Callable[[Any], Any] | AsyncJobHandler,
         concurrency: int = 1,
         cancelled: Cancellation | None = None,
         *,
@@ -252,13 +283,13 @@ class Queue:
         attempts go to `on_failure`. In the main thread, SIGTERM drains and raises SystemExit(0),
         unless the application handles that signal.
         """
-        if not callable(handler):
+        if not callable(handler) and not isinstance(handler, AsyncJobHandler):
             raise TypeError("The handler must be a function")
         if not 1 <= concurrency <= BATCH_JOBS:
             raise ValueError(f"Invalid concurrency {concurrency}: expected 1 to {BATCH_JOBS}")
         runner = CoroutineRunner()
-        if any(map(inspect.iscoroutinefunction, (handler, type(handler).__call__))):
-            handler = blocking_job_handler(handler, runner)
+        if callable(handler) and _is_async(handler):
+            handler = AsyncJobHandler(handler, runner)
         session = self._session()
         callbacks = runner.blocking(on_error), runner.blocking(on_failure)
         worker = JobWorker(session, self.name, handler, concurrency, *callbacks)
@@ -266,14 +297,14 @@ class Queue:
             deadline = session.deadline(None, cancelled).narrow(math.inf, SIGTERM_DRAIN.received)
             worker.run(deadline, drain)
 
-    def _ask(self, op: str, **fields: Any) -> Message:
-        return queue_request(self._session(), op, queue=self.name, **fields)
+    async def _ask(self, op: str, **fields: Any) -> Message:
+        return await queue_request(self._session(), op, queue=self.name, **fields)
 
-    def _in_batches(self, op: str, **fields: Any) -> int:
+    async def _in_batches(self, op: str, **fields: Any) -> int:
         """Stops at the number of jobs that it found at first, so it ends while producers go on."""
         count, total = 0, math.inf
         while count < total:
-            batch = self._ask(op, limit=min(BATCH_JOBS, total - count), **fields)
+            batch = await self._ask(op, limit=min(BATCH_JOBS, total - count), **fields)
             count += batch["count"]
             total = min(total, count + batch["remaining"])
         return count
@@ -286,33 +317,41 @@ class Schedule:
         self.name = name
         self._session = session
 
-    def set(self, queue: str, body: Any = None, **options: Any) -> Message:
+    @blocking
+    async def set(self, queue: str, body: Any = None, **options: Any) -> Message:
         """Creates or replaces it. Setting the same timing again keeps its next run.
 
         Options: `cron` with `time_zone`, or `every` in seconds; `missed`, `overlap`, `priority`.
         """
-        return self._ask("set", options={"queue": queue, "body": body, **_option_fields(options)})
+        return await self._ask(
+            "set", options={"queue": queue, "body": body, **_option_fields(options)}
+        )
 
-    def show(self) -> Message:
+    @blocking
+    async def show(self) -> Message:
         """Returns its definition and history."""
-        return self._ask("show")
+        return await self._ask("show")
 
-    def run(self) -> EnqueuedJob:
+    @blocking
+    async def run(self) -> EnqueuedJob:
         """Enqueues its job now."""
-        job = self._ask("run")
+        job = await self._ask("run")
         return EnqueuedJob(job["id"], job["duplicate"])
 
-    def pause(self) -> Message:
+    @blocking
+    async def pause(self) -> Message:
         """Stops it."""
-        return self._ask("pause")
+        return await self._ask("pause")
 
-    def resume(self) -> Message:
+    @blocking
+    async def resume(self) -> Message:
         """Restarts it from now."""
-        return self._ask("resume")
+        return await self._ask("resume")
 
-    def remove(self) -> None:
+    @blocking
+    async def remove(self) -> None:
         """Deletes it."""
-        self._ask("remove")
+        await self._ask("remove")
 
-    def _ask(self, op: str, **fields: Any) -> Message:
-        return queue_request(self._session(), f"schedule-{op}", name=self.name, **fields)
+    async def _ask(self, op: str, **fields: Any) -> Message:
+        return await queue_request(self._session(), f"schedule-{op}", name=self.name, **fields)

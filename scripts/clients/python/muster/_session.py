@@ -3,18 +3,22 @@
 from __future__ import annotations
 
 import os
-import threading
 from contextlib import suppress
+from functools import partial
 from typing import Callable
 
-from ._codec import Message, without_none
+from ._codec import Message
 from ._config import DefaultTimeout
 from ._connector import Connector
 from ._deadline import Cancellation, Deadline, steady_time, task_cancellation
-from ._errors import UNKNOWN, ClusterError, error_from
+from ._errors import FOLLOWS_DOUBT, UNKNOWN, ClusterError, error_from
+from ._operations import OperationMutex, complete
 from ._peer import Peer
+from ._publisher import Publisher
+from ._put_batcher import PutBatcher
 from ._stall_meter import StallMeter
 
+QUEUE_SERVICE = "muster.queue"
 CALL_TIMEOUT_S = DefaultTimeout(5)
 STATE_TIMEOUT_S = DefaultTimeout(10)  # Outlasts a hung member and an election.
 ATTEMPT_S = 2.5  # Then the next member is tried.
@@ -49,9 +53,11 @@ class Session:
         self.on_close: set[Callable[[Deadline], object]] = set()
         self.ended_transactions: list[str] = []  # Each later begin acknowledges one.
         self.call_fields: Message = {}  # Sent with every call of the user.
+        self.publisher = Publisher(connector, default_timeout or CALL_TIMEOUT_S)
+        self.puts = PutBatcher(partial(self.request, service=QUEUE_SERVICE), self.closed)
         self._process = os.getpid()
         self._sequences: _Sequences | None = None
-        self._numbering = threading.Lock()
+        self._numbering = OperationMutex()
         self._stall = StallMeter()
 
     @property
@@ -68,7 +74,7 @@ class Session:
             timeout = self._default_timeout or timeout
         return Deadline(timeout, cancelled, self.closed, task_cancellation.get())
 
-    def request(
+    async def request(
         self,
         body: Message,
         deadline: Deadline,
@@ -76,29 +82,26 @@ class Session:
         traceparent: str | None = None,
     ) -> Message:
         """Sends a request that is safe to repeat until a member answers it."""
-        call = {
-            "type": "call",
-            "service": service,
-            "body": body,
-            **without_none(traceparent=traceparent),
-        }
+        call = {"type": "call", "service": service, "body": body}
+        if traceparent is not None:
+            call["traceparent"] = traceparent
         attempt_s = ATTEMPT_S + body.get("waitMs", 0) / 1_000
         backoff, in_doubt = MIN_BACKOFF_S, False
         while True:
             try:
-                answer = self._attempt(call, deadline, attempt_s)
+                answer = await self._attempt(call, deadline, attempt_s)
                 break
             except ClusterError as error:
                 in_doubt = in_doubt or error.in_doubt
                 if error.retryable:
-                    deadline.sleep(backoff)
+                    await deadline.pause(backoff)
                     backoff = min(backoff * 2, MAX_BACKOFF_S)
                 if not error.retryable or not deadline.remaining:
                     if in_doubt:
                         error.details, error.started = {**UNKNOWN, **(error.details or {})}, None
                     raise
         if answer.get("ok", True):
-            return answer
+            return {**answer, FOLLOWS_DOUBT: True} if in_doubt and body.get("each") else answer
         refusal = error_from(answer["error"])
         if in_doubt and refusal.code in _FORGOTTEN:
             raise ClusterError(
@@ -106,7 +109,7 @@ class Session:
             )
         raise refusal
 
-    def _attempt(self, call: Message, deadline: Deadline, whole_s: float) -> Message:
+    async def _attempt(self, call: Message, deadline: Deadline, whole_s: float) -> Message:
         deadline = deadline.narrow(whole_s)
         used: list[tuple[Peer, float]] = []
 
@@ -114,7 +117,7 @@ class Session:
             used.append((peer, steady_time()))
 
         try:
-            answer: Message = self.connector.ask(call, deadline, note_peer)
+            answer: Message = await self.connector.ask(call, deadline, note_peer)
         except ClusterError as error:
             if error.retryable and used and not used[-1][0].retired.is_set():
                 peer, sent_at = used[-1]
@@ -127,15 +130,15 @@ class Session:
             self._stall.reset()
         return answer
 
-    def apply_idempotent(self, command: Message, deadline: Deadline) -> Message:
-        return self.request({"op": "apply", "command": command}, deadline)
+    async def apply_idempotent(self, command: Message, deadline: Deadline) -> Message:
+        return await self.request({"op": "apply", "command": command}, deadline)
 
-    def apply(self, command: Message, deadline: Deadline) -> Message:
+    async def apply(self, command: Message, deadline: Deadline) -> Message:
         """Numbers a command, so that the cluster applies it once however often it is sent."""
         while True:
-            sequences, stamp = self._reserve(deadline)
+            sequences, stamp = await self._reserve(deadline)
             try:
-                answer = self.apply_idempotent({**command, **stamp}, deadline)
+                answer = await self.apply_idempotent({**command, **stamp}, deadline)
                 sequences.usable_until = steady_time() + SESSION_TTL_S / 2
                 return answer
             except ClusterError as error:
@@ -146,6 +149,12 @@ class Session:
                 sequences.in_flight.discard(stamp["sequence"])
 
     def close(self) -> None:
+        try:
+            complete(self.publisher.wait_for_answers(Deadline(None)))
+        finally:
+            self._release()
+
+    def _release(self) -> None:
         releases = self.on_close.copy()  # First, since cancelled operations remove theirs.
         self.closed.set()
         deadline = Deadline(CLEANUP_S)
@@ -154,17 +163,18 @@ class Session:
         if self._sequences:
             with suppress(ClusterError):
                 command = {"type": "session-close", "session": self._sequences.session}
-                self.apply_idempotent(command, deadline)
+                complete(self.apply_idempotent(command, deadline))
         self.connector.close()
 
-    def _reserve(self, deadline: Deadline) -> tuple[_Sequences, Message]:
-        with deadline.holding(self._numbering):
+    async def _reserve(self, deadline: Deadline) -> tuple[_Sequences, Message]:
+        await self._numbering.acquire(deadline)
+        try:
             # An idle session is replaced early: expiry during a retry would leave a write in doubt.
             if self._sequences is None or self._sequences.usable_until < steady_time():
-                self._sequences = self._open(deadline)
+                self._sequences = await self._open(deadline)
             sequences = self._sequences
             while sequences.next - (oldest := sequences.oldest()) >= SESSION_WINDOW:
-                deadline.sleep(MIN_BACKOFF_S)
+                await deadline.pause(MIN_BACKOFF_S)
                 deadline.check()
             stamp = {
                 "session": sequences.session,
@@ -174,11 +184,13 @@ class Session:
             sequences.in_flight.add(sequences.next)
             sequences.next += 1
             return sequences, stamp
+        finally:
+            self._numbering.release()
 
-    def _open(self, deadline: Deadline) -> _Sequences:
+    async def _open(self, deadline: Deadline) -> _Sequences:
         command = {"type": "session-open", "ttlMs": SESSION_TTL_S * 1_000}
         try:
-            return _Sequences(self.apply_idempotent(command, deadline)["result"]["session"])
+            return _Sequences((await self.apply_idempotent(command, deadline))["result"]["session"])
         except ClusterError as error:
             if error.in_doubt:
                 error.details = None  # The caller's write was never sent.

@@ -3,16 +3,25 @@
 from __future__ import annotations
 
 import json
-from contextlib import contextmanager, suppress
+from contextlib import asynccontextmanager, suppress
 from contextvars import ContextVar
-from functools import partial
-from typing import Any, Callable, Coroutine, Iterator, NamedTuple, NoReturn, Protocol
+from typing import (
+    Any,
+    AsyncIterator,
+    Awaitable,
+    Callable,
+    Coroutine,
+    NamedTuple,
+    NoReturn,
+    Protocol,
+)
 
 from ._codec import Message, json_copy, milliseconds
 from ._deadline import Expiry, steady_time
 from ._errors import ClusterError, error_text
 from ._job_run import DRAIN_S, JobRun, Suspended
 from ._job_writer import JobHolder, JobWriter
+from ._operations import T, complete
 from ._step_calls import StepCalls
 from ._step_errors import error_of_record, recorded_error
 from ._step_notes import StepNote
@@ -28,7 +37,6 @@ from ._step_records import (
     step_error_fields,
 )
 from ._step_scope import StepCall, StepScope
-from ._threads import T
 
 STEP_BACKOFF_S = 1.0  # The pause after a step's first failure. It doubles each time.
 MAX_STEP_BACKOFF_MS = 3_600_000
@@ -57,7 +65,7 @@ class SteppedJob(Protocol):
     checkpoint: Any
     cancelled: Expiry
 
-    def save(self, checkpoint: Any) -> None: ...
+    async def _save_checkpoint(self, checkpoint: Any) -> None: ...
 
 
 class Signal(NamedTuple):
@@ -89,8 +97,8 @@ class StepDriver:
             self._stop_iteration = error
             raise
 
-    async def send(self, request: Callable[[], T]) -> T:
-        return request()
+    async def send(self, request: Coroutine[Any, Any, T]) -> T:
+        return complete(request)
 
     async def meet_branches(self, have_arrived: Callable[[], bool]) -> None:
         # Another branch may never arrive, as when this one holds a semaphore that it needs.
@@ -144,15 +152,20 @@ class JobSteps:
     def has_failed_to_compensate(self) -> bool:
         return self.is_cancelled and self._calls.root.has_just_failed
 
-    def load(self) -> None:
-        """Reads all records, before the handler starts."""
-        if "workflow" not in self._job.message:
-            return
+    @property
+    def has_unmoved_steps(self) -> bool:
+        """Whether `finish` has anything to store."""
+        return self._is_recording and bool(self._passed)
+
+    async def load(self) -> None:
+        """Reads all records of a delivery with `workflow`, before the handler starts."""
         page = workflow = self._job.message["workflow"]
         self._records.add(workflow["records"])
         while page["next"] is not None:
-            with self._storing("steps"):
-                page = self._writer.send({"op": "steps", "id": self._job.id, "from": page["next"]})
+            async with self._storing("steps"):
+                page = await self._writer.send(
+                    {"op": "steps", "id": self._job.id, "from": page["next"]}
+                )
             self._records.add(page["records"])
         self._read_saved_names()
         self._read_checkpoint_notes()
@@ -180,7 +193,6 @@ class JobSteps:
             self._prepare_wait(name)
         call, main = self._recall(name, "step")
         key, recorded, is_inner = call.slot.key, call.recorded, call.scope.outer is not None
-        save_notes = partial(self._store, call, self.save_notes)
         if main is not None or key in self._saved():
             outcome = main or {"value": self._pass(key)}
             if not outcome.get("error"):  # The value may belong to a later call of the name.
@@ -188,7 +200,7 @@ class JobSteps:
             if (
                 is_inner and self._calls.notes.unsaved
             ):  # An earlier version saved it without a note.
-                await driver.send(save_notes)
+                await driver.send(self._store(call, self.save_notes()))
             return self._value_of(call, outcome)
         backoffs = self._records.backoffs.get(recorded, [])
         is_pausing = bool(backoffs) and not self._records.outcomes_of(backoffs[-1])
@@ -201,7 +213,7 @@ class JobSteps:
             self._run.block({"type": "recorded", "index": backoffs[-1]["index"]})
         with self._run.busy():
             if self._calls.notes.unsaved:
-                await driver.send(save_notes)
+                await driver.send(self._store(call, self.save_notes()))
             started_at, attempt = steady_time(), len(backoffs) + 1
             record: Message = {"type": "step", "name": recorded}
             scope = StepScope(self._calls, call)
@@ -209,8 +221,7 @@ class JobSteps:
                 value = record["value"] = await self._call(driver, scope, action)
                 if self._owes_cancellation:  # This run may never reach the latest record now.
                     self._replays_until = None
-                save = partial(self._save_step, key, value)
-                if not self._is_recording and await driver.send(save):
+                if not self._is_recording and await driver.send(self._save_step(key, value)):
                     return self._value_of(call, {"value": self._pass(key)})
             except BaseException as error:
                 if self._is_workflow and isinstance(error, Exception):
@@ -230,7 +241,7 @@ class JobSteps:
             record["durationMs"] = round((steady_time() - started_at) * 1_000)
             if attempt > 1:
                 record["attempts"] = attempt
-            await driver.send(partial(self._store, call, partial(self._append, [record])))
+            await driver.send(self._store(call, self._append([record])))
             if "error" not in record:
                 await self._warn_if_replaced(driver, call)
             return self._value_of(call, json_copy(record))
@@ -256,18 +267,18 @@ class JobSteps:
             for child in ended
         ]
 
-    def log(self, message: object) -> None:
+    async def log(self, message: object) -> None:
         if (self._replays_until is None or self._has_run_step) and not self._run.is_over:
             try:
-                self._writer.record(log=[clip(str(message), LOG_LINE_CHARACTERS)])
+                await self._writer.record(log=[clip(str(message), LOG_LINE_CHARACTERS)])
             except ClusterError as error:
-                self._holder.report(error)
+                await self._holder.report(error)
 
-    def finish(self) -> None:
+    async def finish(self) -> None:
         """Stores what remains to be stored once the handler has ended."""
-        if self._is_recording:
-            with suppress(Suspended), self._storing("step"):
-                self._append([])
+        with suppress(Suspended):
+            async with self._storing("step"):
+                await self._append([])
 
     def unfinished_compensation(self) -> ClusterError | None:
         """Returns the error of a handler that ends with CANCELLED, unless it ends as cancelled."""
@@ -281,7 +292,7 @@ class JobSteps:
             f"muster queue retry {self._job.queue} {self._job.id} --from {name}",
         )
 
-    def retract_failures(self, error: object) -> None:
+    async def retract_failures(self, error: object) -> None:
         """The handler gives up this attempt, so the next retries the steps that it failed on."""
         if self._run.ending is not None or self._writer.is_settled:
             return
@@ -293,15 +304,15 @@ class JobSteps:
             elif self._interrupted is None:
                 self._calls.failures.retract_latest(self._calls.root)
         try:
-            self.save_notes()
+            await self.save_notes()
         except ClusterError as refusal:  # The next attempt fails in the same way, and tries again.
-            self._holder.report(refusal)
+            await self._holder.report(refusal)
         except TypeError:  # The handler has replaced the checkpoint, and so the notes.
             pass
 
-    def save_notes(self) -> None:
+    async def save_notes(self) -> None:
         """Stores the new notes. After an abort there are none: it may have caused a failure."""
-        with self._writer.mutex:
+        async with self._writer.turn:
             with self._run.changed:
                 notes, self._calls.notes.unsaved = self._calls.notes.unsaved, {}
             if not notes or self._job.cancelled.is_set() or self._run.refusal is not None:
@@ -309,11 +320,11 @@ class JobSteps:
             keyed = {NUMBERED_STEP + name: value for name, value in notes.items()}
             merged = {**self._saved(), **keyed}
             kept = {k: v for k, v in merged.items() if v is not None or k not in keyed}
-            if not self._is_recording and self._save(kept):
+            if not self._is_recording and await self._save(kept):
                 return self._passed.extend(keyed)
             records = [{"type": "step", "name": k, "value": v} for k, v in notes.items()]
             for start in range(0, len(records), WRITE_NOTES):
-                self._append(records[start : start + WRITE_NOTES])
+                await self._append(records[start : start + WRITE_NOTES])
 
     def failure_of(self, what: str, error: Exception) -> BaseException:
         """Returns what fails the attempt after a write or a park was refused."""
@@ -347,7 +358,7 @@ class JobSteps:
             "twice. The handler did not recognize the saved error: use only the error's class and "
             "its numbers and strings"
         )
-        await driver.send(partial(self._holder.report, ClusterError("BAD_REQUEST", text)))
+        await driver.send(self._holder.report(ClusterError("BAD_REQUEST", text)))
 
     async def _wait(self, driver: StepDriver, name: str, wait: Message) -> list[Message]:
         self._prepare_wait(name)
@@ -364,7 +375,7 @@ class JobSteps:
         with self._run.busy():
             self._run.check_live()
             if main is None and wait["type"] == "children":
-                main = await driver.send(partial(self._spawn, recorded, wait["jobs"]))
+                main = await driver.send(self._spawn(recorded, wait["jobs"]))
             if main is None:
                 self._run.block({**wait, "name": recorded})
             self._run.block({"type": "recorded", "index": main["index"]})
@@ -404,7 +415,7 @@ class JobSteps:
             await driver.meet_branches(
                 lambda: len(self._cancelling) >= self._run.branches or not self._owes_cancellation
             )
-            await driver.send(self._store_cancellation)
+            await driver.send(self._store_cancellation())
         raise self._cancellation(call, kind)
 
     def _cancellation(self, call: StepCall, kind: str) -> ClusterError:
@@ -441,11 +452,11 @@ class JobSteps:
         if NUMBERED_STEP + name in self._saved():
             self._passed.append(NUMBERED_STEP + name)
 
-    def _store_cancellation(self) -> None:
-        with self._writer.mutex, self._storing("step"):
+    async def _store_cancellation(self) -> None:
+        async with self._writer.turn, self._storing("step"):
             self._run.check_live()
             names = [name for name in self._cancelling if name not in self._records.cancelled]
-            self._append([{"type": "cancelled", "name": name} for name in names])
+            await self._append([{"type": "cancelled", "name": name} for name in names])
             self._records.cancelled.update(names)
             self._owes_cancellation, self._has_run_step = False, True
             self._run.notify()
@@ -458,18 +469,18 @@ class JobSteps:
             return {}
         raise TypeError("Steps need a checkpoint that is a dict")
 
-    def _save_step(self, key: str, value: Any) -> bool:
-        with self._writer.mutex:
+    async def _save_step(self, key: str, value: Any) -> bool:
+        async with self._writer.turn:
             saved = self._saved()
             if len(saved) > CHECKPOINT_KEYS and len(json.dumps(saved)) > CHECKPOINT_CHARACTERS:
                 self._is_recording = True
                 return False
-            return self._save({**saved, key: value, STEPS_MARK: True})
+            return await self._save({**saved, key: value, STEPS_MARK: True})
 
-    def _save(self, checkpoint: Message) -> bool:
+    async def _save(self, checkpoint: Message) -> bool:
         """Replaces the checkpoint, unless that is too large."""
         try:
-            self._job.save(checkpoint)
+            await self._job._save_checkpoint(checkpoint)
         except ClusterError as error:
             if error.code not in ("TOO_LARGE", "BAD_REQUEST"):
                 self._run.refusal = error
@@ -484,13 +495,13 @@ class JobSteps:
         self._passed.append(key)
         return value
 
-    def _store(self, call: StepCall, write: Callable[[], None]) -> None:
+    async def _store(self, call: StepCall, write: Awaitable[None]) -> None:
         """If that is refused, a workflow's run ends. In another run, no later step runs."""
         if self._is_workflow:
-            with self._storing("step"):
-                return write()
+            async with self._storing("step"):
+                return await write
         try:
-            write()
+            await write
         except Exception as error:
             with self._run.changed:
                 self._calls.failures.save(call, error)
@@ -500,9 +511,9 @@ class JobSteps:
             self._run.refusal = self.failure_of("step", error)
             raise self._run.refusal from None
 
-    def _append(self, records: list[Message]) -> None:
+    async def _append(self, records: list[Message]) -> None:
         """Stores records, after moving the steps that this run has passed out of the checkpoint."""
-        with self._writer.mutex:
+        async with self._writer.turn:
             while self._passed:
                 keys, rest = self._passed[:WRITE_RECORDS], dict(self._saved())
                 del self._passed[: len(keys)]
@@ -513,29 +524,29 @@ class JobSteps:
                 ]
                 if moved:
                     rest.pop(STEPS_MARK, None)
-                    self._writer.record(steps=moved, checkpoint=rest)
+                    await self._writer.record(steps=moved, checkpoint=rest)
                     self._job.checkpoint = rest
             if records:
-                self._writer.record(steps=records)
+                await self._writer.record(steps=records)
 
-    def _spawn(self, name: str, jobs: list[Message]) -> Message:
-        with self._writer.mutex:
-            with self._storing("step"):
-                self.save_notes()
-                self._append([])
-            with self._storing("children"):
+    async def _spawn(self, name: str, jobs: list[Message]) -> Message:
+        async with self._writer.turn:
+            async with self._storing("step"):
+                await self.save_notes()
+                await self._append([])
+            async with self._storing("children"):
                 request = {"op": "spawn", **self._writer.next_write(), "name": name, "jobs": jobs}
-                return self._writer.send(request, self._job.traceparent)
+                return await self._writer.send(request, self._job.traceparent)
 
-    @contextmanager
-    def _storing(self, what: str) -> Iterator[None]:
+    @asynccontextmanager
+    async def _storing(self, what: str) -> AsyncIterator[None]:
         """An error of storage ends the run, and never reaches the handler."""
         try:
             yield
         except Exception as error:
             code = code_of(error)
             if isinstance(error, ClusterError) and code == "QUEUE_FULL":
-                self._holder.report(error)
+                await self._holder.report(error)
                 self._run.stop({"action": "release", "delayMs": NO_ROOM_DELAY_MS})
             elif code in ("CANCELLED", "NOT_HELD"):
                 self._run.stop({"action": "release"})

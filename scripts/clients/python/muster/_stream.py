@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import math
-import queue
 import threading
 from collections import deque
 from typing import Any, AsyncIterator, Callable, Iterator
 
 from ._codec import Message, encode
-from ._deadline import Deadline, task_cancellation
+from ._deadline import Deadline, Inbox, task_cancellation
 from ._errors import UNKNOWN, ClusterError, unwrap
-from ._threads import in_thread
+from ._operations import blocking, complete, operation_of
+from ._threads import in_task
 
 # Fixed by the protocol.
 CHUNK_BYTES = 65_536
@@ -39,7 +39,7 @@ class StreamEnd:
         self._write, self._number, self._deadline = write, number, deadline
         self._is_caller = is_caller
         self._chunks: deque[Message] = deque()
-        self._waiters: list[queue.SimpleQueue[Any]] = []
+        self._waiters: list[Inbox] = []
         self._sending, self._receiving = threading.Lock(), threading.Lock()
         self._sent = self._consumed = 0
         self._has_input_ended = False
@@ -75,7 +75,7 @@ class StreamEnd:
     def send(self, value: Any) -> None:
         data = encode_chunk(value)
         while not self._try_send(data):
-            self.wait(self._has_credit)
+            complete(self.wait(self._has_credit))
 
     async def asend(self, value: Any) -> None:
         import asyncio
@@ -83,34 +83,34 @@ class StreamEnd:
         data = encode_chunk(value)
         await asyncio.sleep(0)  # A sender that always has credit must not starve other tasks.
         while not self._try_send(data):
-            await in_thread(lambda: self.wait(self._has_credit))
+            await in_task(self.wait(self._has_credit))
 
     def __iter__(self) -> StreamEnd:
         return self
 
     def __next__(self) -> Any:
-        while not (chunk := self._try_receive(StopIteration)):
-            self.wait(self._is_readable)
+        while not (chunk := self.try_receive(StopIteration)):
+            complete(self.wait(self.is_readable))
         return chunk.get("body")
 
     def __aiter__(self) -> StreamEnd:
         return self
 
     async def __anext__(self) -> Any:
-        while not (chunk := self._try_receive(StopAsyncIteration)):
-            await in_thread(lambda: self.wait(self._is_readable))
+        while not (chunk := self.try_receive(StopAsyncIteration)):
+            await in_task(self.wait(self.is_readable))
         return chunk.get("body")
 
-    def wait(self, is_ready: Callable[[], bool]) -> None:
+    async def wait(self, is_ready: Callable[[], bool]) -> None:
         """Waits for that or for the end. A cancelled asyncio task leaves the stream intact."""
         task = task_cancellation.get()
         deadline = self._deadline.narrow(math.inf, task) if task else self._deadline
-        waiter: queue.SimpleQueue[Any] = queue.SimpleQueue()
+        waiter = Inbox()
         self._waiters.append(waiter)
         try:
             while not (is_ready() or self._is_over()):
                 Deadline(None, task).check()
-                deadline.receive(waiter)
+                await deadline.wait(waiter)
         finally:
             self._waiters.remove(waiter)
 
@@ -124,7 +124,7 @@ class StreamEnd:
     def _has_credit(self) -> bool:
         return self._sent < self._send_limit
 
-    def _is_readable(self) -> bool:
+    def is_readable(self) -> bool:
         return bool(self._chunks) or self._has_input_ended
 
     def _try_send(self, data: bytes) -> bool:
@@ -141,7 +141,7 @@ class StreamEnd:
             self._write(b'{"type":"%b","id":%d,"bytes":%d,"body":%b}' % fields)
         return True
 
-    def _try_receive(self, stop: type[Exception]) -> Message | None:
+    def try_receive(self, stop: Callable[[], Exception]) -> Message | None:
         # Read before the queue: a last chunk and the end may arrive at any moment.
         is_over, has_ended = self._is_over(), self._has_input_ended
         with self._receiving:
@@ -151,7 +151,7 @@ class StreamEnd:
             elif is_over or has_ended:
                 if self.answer:
                     unwrap(self.answer)
-                raise stop
+                raise stop()
             if self._consumed >= self._report_at and not is_over:
                 self._report_at = self._consumed + CREDIT_STEP_BYTES
                 self.notify("credit" if self._is_caller else "input-credit", bytes=self._consumed)
@@ -185,10 +185,11 @@ class Stream:
         """Ends the handler's input. Its chunks keep coming."""
         self._end.notify("end")
 
-    def result(self) -> Any:
+    @blocking
+    async def result(self) -> Any:
         """Waits for what the handler returns. Read its chunks first."""
         while not self._end.answer:
-            self._end.wait(lambda: False)
+            await self._end.wait(lambda: False)
         return unwrap(self._end.answer)
 
     def close(self) -> None:
@@ -219,4 +220,4 @@ class AsyncStream:
 
     async def result(self) -> Any:
         """See `Stream.result`."""
-        return await in_thread(self._stream.result)
+        return await in_task(operation_of(self._stream.result)())

@@ -3,81 +3,169 @@
 from __future__ import annotations
 
 import inspect
-import queue
+import math
 import threading
-from concurrent.futures import Future
+from collections import deque
 from contextlib import suppress
-from functools import partial
-from typing import TYPE_CHECKING, Any, Awaitable, Callable, Coroutine, TypeVar
+from contextvars import Context, copy_context
+from functools import lru_cache, partial
+from typing import TYPE_CHECKING, Any, Awaitable, Callable, Coroutine, NamedTuple
 
-from ._deadline import Cancellation, Deadline, task_cancellation
+from ._deadline import Cancellation, Deadline, Inbox, task_cancellation
 from ._errors import ClusterError
+from ._operations import T, complete
+from ._pool import spawn
 
 if TYPE_CHECKING:
-    from asyncio import AbstractEventLoop
-
-T = TypeVar("T")
+    from asyncio import AbstractEventLoop, Future, Task
 
 
-def spawn(target: Callable[[], object]) -> threading.Thread:
-    thread = threading.Thread(target=target, name="muster", daemon=True)
-    thread.start()
-    return thread
+class Outcome(NamedTuple):
+    """What a function returned or raised."""
+
+    value: Any = None
+    error: BaseException | None = None
+
+    def result(self) -> Any:
+        if self.error is not None:
+            raise self.error
+        return self.value
 
 
-async def in_thread(operation: Callable[[], T], undo: Callable[[T], object] | None = None) -> T:
-    """Runs a blocking operation. Cancelling the task cancels it and waits for its cleanup.
+def outcome_of(function: Callable[..., Any], *arguments: Any) -> Outcome:
+    try:
+        return Outcome(function(*arguments))
+    except BaseException as error:
+        return Outcome(error=error)
 
-    `undo` receives a result that came too late. Each operation has its own thread: in a pool, the
-    waiters for a lock could starve its holder.
+
+class LoopCalls:
+    """Calls functions on an event loop, from any thread. A burst of them wakes the loop once."""
+
+    def __init__(self, loop: AbstractEventLoop) -> None:
+        self.loop = loop
+        self._due: deque[Callable[[], object]] = deque()
+        self._is_scheduled = False
+
+    def soon(self, function: Callable[[], object]) -> bool:
+        """Returns False if the loop is closed."""
+        self._due.append(function)
+        if not self._is_scheduled:
+            self._is_scheduled = True
+            with suppress(RuntimeError):
+                self.loop.call_soon_threadsafe(self._call_all)
+        return not self.loop.is_closed()
+
+    def _call_all(self) -> None:
+        self._is_scheduled = False
+        try:
+            for _ in range(len(self._due)):
+                self._due.popleft()()
+        except BaseException:  # Such as KeyboardInterrupt.
+            self.loop.call_soon(self._call_all)
+            raise
+
+
+_calls_of = lru_cache(maxsize=8)(LoopCalls)
+
+
+async def in_task(
+    operation: Coroutine[Any, Any, T], undo: Callable[[T], object] | None = None
+) -> T:
+    """Runs an operation. Cancelling the task cancels it and waits for its cleanup.
+
+    `undo` receives a result that came too late.
     """
     import asyncio
 
-    cancelled = Cancellation()
-    outcome: Future[T] = Future()
-    outcome.set_running_or_notify_cancel()
-
-    def run() -> None:
-        task_cancellation.set(cancelled)
+    calls, context, cancelled = (
+        _calls_of(asyncio.get_running_loop()),
+        copy_context(),
+        Cancellation(),
+    )
+    context.run(task_cancellation.set, cancelled)
+    item = None
+    while True:
         try:
-            outcome.set_result(operation())
-        except StopIteration as error:  # An asyncio future would refuse it, and never complete.
-            failure = RuntimeError("The operation raised StopIteration")
-            failure.__cause__ = error
-            outcome.set_exception(failure)
-        except BaseException as error:
-            outcome.set_exception(error)
+            wait = context.run(operation.send, item)
+        except StopIteration as returned:
+            result: T = returned.value
+            return result
+        try:
+            item = await _receive(calls, *wait)
+        except asyncio.CancelledError:
+            # In a thread, the cleanup outlives a second cancellation and the end of the loop.
+            cancelled.set()
+            ended = Inbox()
+            spawn(partial(context.run, _abandon, operation, wait, undo, ended))
+            await _receive(calls, Deadline(None), ended)
+            raise
 
-    def discard(_: object) -> None:
-        if undo is not None and outcome.exception() is None:
-            release = undo
-            spawn(lambda: release(outcome.result()))
 
-    spawn(run)
+def _abandon(
+    operation: Coroutine[Any, Any, T],
+    wait: tuple[Deadline, Inbox],
+    undo: Callable[[T], object] | None,
+    ended: Inbox,
+) -> None:
+    outcome = outcome_of(complete, operation, wait)
+    ended.put(None)
+    if undo is not None and outcome.error is None:
+        Context().run(undo, outcome.value)
+
+
+async def _receive(calls: LoopCalls, deadline: Deadline, inbox: Inbox) -> Any:
+    """`Deadline.receive` for a task. It always yields, so that other tasks get their turn."""
+    woken = calls.loop.create_future()
+    wake = partial(_wake, woken)
+    inbox.on_put = partial(calls.soon, wake)
+    deadline.listen(inbox)
+    timeout = 0 if deadline.cancelled or not inbox.items.empty() else deadline.remaining
+    timer = None if timeout == math.inf else calls.loop.call_later(timeout, wake)
     try:
-        return await asyncio.wrap_future(outcome)
-    except asyncio.CancelledError:
-        cancelled.set()
-        outcome.add_done_callback(discard)
-        with suppress(Exception):
-            await asyncio.wrap_future(outcome)
-        raise
+        await woken
+    finally:
+        inbox.on_put = None
+        deadline.ignore(inbox)
+        if timer:
+            timer.cancel()
+    return None if inbox.items.empty() else inbox.items.get()
 
 
-async def captured(coroutine: Awaitable[T]) -> Future[T]:
-    """Returns a coroutine's outcome. SystemExit must not leave a task: it would stop the loop."""
+def _wake(future: Future[None]) -> None:
+    if not future.done():
+        future.set_result(None)
+
+
+async def threaded(function: Callable[[], T]) -> T:
+    """The operation of calling a function that may block, for which a task needs a thread."""
+    cancelled = task_cancellation.get()
+    if cancelled is None:
+        return function()
+    context, ended = Context(), Inbox()
+    context.run(task_cancellation.set, cancelled)
+    spawn(lambda: ended.put(context.run(outcome_of, function)))
+    result: T = (await Deadline(None).wait(ended)).result()
+    return result
+
+
+async def in_thread(function: Callable[[], T]) -> T:
+    """Runs a blocking function. Cancelling the task cancels its operations and waits for it."""
+    return await in_task(threaded(function))
+
+
+async def captured(function: Callable[[], Awaitable[Any]]) -> Outcome:
+    """Returns an async function's outcome. SystemExit must not leave a task: it stops the loop."""
     import asyncio
 
-    outcome: Future[T] = Future()
     try:
-        outcome.set_result(await coroutine)
+        return Outcome(await function())
     except asyncio.CancelledError:
         raise
     except BaseException as error:
         if isinstance(error, KeyboardInterrupt) and is_main_thread():
             raise  # It may be the user's Ctrl-C.
-        outcome.set_exception(error)
-    return outcome
+        return Outcome(error=error)
 
 
 def is_main_thread() -> bool:
@@ -91,6 +179,38 @@ def _run_forever(loop: AbstractEventLoop) -> None:
             loop.run_forever()
 
 
+def cancelled_outcome() -> Outcome:
+    return Outcome(error=ClusterError("CANCELLED", "The call was cancelled"))
+
+
+def outcome_of_task(task: Task[Outcome]) -> Outcome:
+    if task.cancelled():
+        return cancelled_outcome()
+    error = task.exception()
+    return task.result() if error is None else Outcome(error=error)
+
+
+class LoopTask:
+    """An async function that another thread has started. `on_end` runs on its loop."""
+
+    def __init__(
+        self,
+        calls: LoopCalls,
+        function: Callable[[], Awaitable[Any]],
+        on_end: Callable[[Outcome], object],
+    ) -> None:
+        self._calls, self._on_end = calls, on_end
+        if not calls.soon(partial(copy_context().run, self._begin, function)):
+            on_end(Outcome(error=RuntimeError("Event loop is closed")))
+
+    def cancel(self) -> None:
+        self._calls.soon(lambda: self._task.cancel())
+
+    def _begin(self, function: Callable[[], Awaitable[Any]]) -> None:
+        self._task = self._calls.loop.create_task(captured(function))
+        self._task.add_done_callback(lambda task: self._on_end(outcome_of_task(task)))
+
+
 class CoroutineRunner:
     """Runs async handlers on one event loop: the given one, or its own from the first use on."""
 
@@ -98,20 +218,26 @@ class CoroutineRunner:
         self._loop = loop
         self._mutex = threading.Lock()
 
-    def run(self, coroutine: Coroutine[Any, Any, T], cancelled: Cancellation) -> T:
-        import asyncio
-
+    def start(
+        self, function: Callable[[], Awaitable[Any]], on_end: Callable[[Outcome], object]
+    ) -> LoopTask:
         with self._mutex:
             if self._loop is None:
+                import asyncio
+
                 self._loop = asyncio.new_event_loop()
                 spawn(partial(_run_forever, self._loop))
-        future = asyncio.run_coroutine_threadsafe(captured(coroutine), self._loop)
-        done: queue.SimpleQueue[Any] = queue.SimpleQueue()
-        future.add_done_callback(done.put)
-        Deadline(None, cancelled).receive(done)
-        if future.cancel():
-            raise ClusterError("CANCELLED", "The call was cancelled")
-        return future.result().result()
+        return LoopTask(_calls_of(self._loop), function, on_end)
+
+    def run(self, coroutine: Coroutine[Any, Any, T], cancelled: Cancellation) -> T:
+        ended = Inbox()
+        task = self.start(lambda: coroutine, ended.put)
+        outcome = Deadline(None, cancelled).receive(ended)
+        if outcome is None:
+            task.cancel()
+            outcome = cancelled_outcome()
+        result: T = outcome.result()
+        return result
 
     def blocking(self, callback: Callable[..., Any]) -> Callable[..., Any]:
         """Returns a function that calls `callback`, and waits for it if it is async."""

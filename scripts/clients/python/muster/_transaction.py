@@ -13,10 +13,11 @@ from ._deadline import Deadline
 from ._errors import UNKNOWN, ClusterError
 from ._job import Job, NewJob, job_fields
 from ._kv import Compare, Op
+from ._operations import blocking, complete, operation_of
 from ._options import check_call_options
 from ._participant import CallTracker
 from ._session import STATE_TIMEOUT_S, Session
-from ._threads import in_thread
+from ._threads import in_task
 
 TX_TIMEOUT_S = 30.0  # The default, and the longest wait for a decision.
 TX_REASON_CHARACTERS = 500  # What the cluster keeps of the reason for an abort.
@@ -43,14 +44,15 @@ class Transaction:
         self._effects: dict[str, list[Message]] = {}
         self._is_open = True
 
-    def call(self, service: str, body: Any = None, timeout: float = 5, **options: Any) -> Any:
+    @blocking
+    async def call(self, service: str, body: Any = None, timeout: float = 5, **options: Any) -> Any:
         """Like `Client.call`. If a call starts and fails, the transaction cannot commit."""
         check_call_options(options, "cancelled")
         deadline = self._session.deadline(timeout, options.pop("cancelled", None))
         message = {**self._defaults, "service": service, "body": body, **options}
         with (self._calls if message["tx"] else CallTracker()).track(service):
             self._check_open()
-            return self._session.connector.ask(message, deadline)
+            return await self._session.connector.ask(message, deadline)
 
     def compare(self, condition: Compare) -> None:
         """Commits only if this condition on a key holds at the decision."""
@@ -111,7 +113,7 @@ class AsyncTransaction:
 
         async def run() -> Any:
             with tracked:
-                return await in_thread(lambda: self._tx.call(service, body, timeout, **options))
+                return await in_task(operation_of(self._tx.call)(service, body, timeout, **options))
 
         return run()
 
@@ -125,7 +127,7 @@ def run_transaction(
 ) -> Committed:
     def ask(op: str, deadline: Deadline, **fields: Any) -> Message:
         request = without_none(op=op, **fields)
-        return session.request(request, deadline, "muster.tx", traceparent=traceparent)
+        return complete(session.request(request, deadline, "muster.tx", traceparent))
 
     def abort(error: BaseException) -> Message:
         """Changes no decision, so its reply also tells what became of a failed commit request."""

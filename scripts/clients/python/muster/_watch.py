@@ -8,6 +8,7 @@ from typing import Any, Literal, NamedTuple
 from ._codec import Message
 from ._deadline import Cancellation, Deadline
 from ._errors import ClusterError
+from ._operations import blocking
 from ._session import Session
 
 POLL_MS = 5_000  # Bounds how long a hung member can delay a watch.
@@ -25,12 +26,11 @@ class Change(NamedTuple):
 class Watch:
     """Yields every change once, in order, until it or its client is closed."""
 
-    def __init__(self, session: Session, query: Message, deadline: Deadline) -> None:
+    def __init__(self, session: Session, query: Message) -> None:
         self._session = session
         self._query: Message = {"op": "watch", **query}
         self._changes: deque[Change] = deque()
         self._closed = Cancellation()
-        self._poll(0, deadline)  # Fixes the starting revision before the caller goes on.
 
     def __enter__(self) -> Watch:
         return self
@@ -46,12 +46,13 @@ class Watch:
             raise StopIteration
         return self._changes.popleft()
 
-    def wait(self) -> bool:
+    @blocking
+    async def wait(self) -> bool:
         """Waits until `next` would not block. Returns False once the watch is closed."""
         deadline = self._session.deadline(None, self._closed)
         while not self._changes and not deadline.cancelled:
             try:
-                self._poll(POLL_MS, deadline)
+                await self._poll(POLL_MS, deadline)
             except ClusterError:
                 if not deadline.cancelled:
                     raise
@@ -61,9 +62,9 @@ class Watch:
         """Ends the iteration. Any thread may call it."""
         self._closed.set()
 
-    def _poll(self, wait_ms: int, deadline: Deadline) -> None:
+    async def _poll(self, wait_ms: int, deadline: Deadline) -> None:
         query = {**self._query, "waitMs": wait_ms}
-        answer = self._session.request(query, deadline)
+        answer = await self._session.request(query, deadline)
         self._query.update(fromRevision=answer["nextRevision"], skip=answer.get("skip", 0))
         for event in answer["events"]:
             self._changes.append(

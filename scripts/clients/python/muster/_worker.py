@@ -13,8 +13,9 @@ from typing import Any, Callable, Dict, TypeVar, overload
 from ._channel import StdioChannel
 from ._deadline import Deadline, steady_time
 from ._generators import run_async_generator, run_generator
+from ._operations import complete
 from ._participant import Participant, ParticipantHooks
-from ._peer import CAPABILITIES, Call, Handlers, Peer
+from ._peer import CAPABILITIES, AsyncHandler, Call, Handlers, Peer
 from ._threads import CoroutineRunner
 from ._version import check_version
 
@@ -49,7 +50,14 @@ class Services(Dict[str, Callable[[Any, Call], Any]]):
             signature.bind(*[None] * count)
         except TypeError:
             raise TypeError(f'The handler of "{name}" must take (body) or (body, call)') from None
-        self[name] = lambda *arguments: function(*arguments[:count])
+
+        def handle(*arguments: Any) -> Any:
+            return function(*arguments[:count])
+
+        async def ahandle(*arguments: Any) -> Any:
+            return await handle(*arguments)
+
+        self[name] = ahandle if inspect.iscoroutinefunction(function) else handle
         return function
 
 
@@ -64,7 +72,12 @@ def blocking_handlers(handlers: Handlers, runner: CoroutineRunner) -> Handlers:
             result = run_async_generator(result, call)
         return runner.run(result, call.cancelled) if inspect.iscoroutine(result) else result
 
-    return {name: functools.partial(handle, handler) for name, handler in handlers.items()}
+    def adapt(handler: Callable[[Any, Call], Any]) -> Callable[[Any, Call], Any]:
+        if inspect.iscoroutinefunction(handler):
+            return AsyncHandler(handler, runner)
+        return functools.partial(handle, handler)
+
+    return {name: adapt(handler) for name, handler in handlers.items()}
 
 
 class Worker:
@@ -96,7 +109,7 @@ class Worker:
             self._node.handlers.pop(name, None)
 
     def _ask(self, request: str, name: str) -> None:
-        self._node.ask({"type": request, "services": [name]}, Deadline(None))
+        complete(self._node.ask({"type": request, "services": [name]}, Deadline(None)))
 
 
 def serve(

@@ -7,18 +7,18 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-import queue
 from contextlib import contextmanager
 from typing import Any, Awaitable, Callable, Iterator, Mapping, NamedTuple, Sequence
 
 from .._async_client import AsyncClient
-from .._async_job import AsyncJob, blocking_job_handler
+from .._async_job import AsyncJob, AsyncJobHandler
 from .._client import Client
 from .._codec import Message, milliseconds, without_none
-from .._deadline import Deadline, task_cancellation
+from .._deadline import Cancellation, Deadline, Inbox, task_cancellation
 from .._errors import ClusterError, unwrap
 from .._peer import Peer
-from .._threads import CoroutineRunner, in_thread, spawn
+from .._pool import spawn
+from .._threads import CoroutineRunner, in_thread
 from .._worker import Services, blocking_handlers
 from ._fake_job import FakeJob, FakeSignal, JobResult
 from ._fake_member import (
@@ -77,7 +77,7 @@ class FakeCluster:
         else:
             services.service("test")(handler)
         call = {"type": "call", "id": 1, "service": "test", "body": copied(body)}
-        answers: queue.SimpleQueue[Message] = queue.SimpleQueue()
+        answers = Inbox()
 
         def answer(message: Message) -> Message | None:
             if message["type"] not in ("reply", "error"):
@@ -105,7 +105,7 @@ class FakeCluster:
 
     def run_job(
         self,
-        handler: Callable[[Any], Any],
+        handler: Callable[[Any], Any] | AsyncJobHandler,
         body: Any = None,
         *,
         signals: Sequence[FakeSignal] = (),
@@ -125,12 +125,13 @@ class FakeCluster:
         if not all(isinstance(signal, FakeSignal) for signal in signals):
             raise TypeError('Invalid signals: expected a list like [FakeSignal("approval", value)]')
         if inspect.iscoroutinefunction(handler):  # `work` would start an event loop for each job.
-            handler = blocking_job_handler(handler, self._runner)
+            handler = AsyncJobHandler(handler, self._runner)
         payload = {"body": copied(body), **without_none(key=key, group=group)}
         supplied = Supplied(children, self._runner)
         job = FakeJob(payload, signals, supplied, cancel_at, attempts, self.jobs)
         consumer = _client_of(job.answer)
         errors: list[Exception] = []
+        stopped = Cancellation()
 
         def work() -> None:
             try:
@@ -140,14 +141,16 @@ class FakeCluster:
             except Exception as error:
                 errors.append(error)
                 job.ended.set()
+            finally:
+                stopped.set()
 
         with self._checked(), consumer:
-            worker = spawn(work)
+            spawn(work)
             Deadline(None, job.ended, task_cancellation.get()).sleep(timeout)
             if not job.ended.is_set():
                 job.ended.set()
                 raise _late("job", timeout)
-            worker.join(timeout)  # A handler may go on after it has settled its job.
+            stopped.wait(timeout)  # A handler may go on after it has settled its job.
             if errors:
                 raise errors[0]
             if job.stuck:  # It may be the child of another job, which must fail too.
@@ -203,7 +206,7 @@ class AsyncFakeCluster:
         self, handler: Callable[[AsyncJob], Awaitable[Any]], body: Any = None, **scenario: Any
     ) -> JobResult:
         """See `FakeCluster.run_job`."""
-        bound = blocking_job_handler(handler, self._runner())
+        bound = AsyncJobHandler(handler, self._runner())
         return await in_thread(lambda: self._fake.run_job(bound, body, **scenario))
 
     def _runner(self) -> CoroutineRunner:

@@ -10,8 +10,8 @@ from typing import Any, Callable, NamedTuple, Sequence
 from .._codec import Message, milliseconds
 from .._deadline import Cancellation
 from .._errors import ClusterError, error_text
+from .._pool import spawn
 from .._step_records import clip, is_note
-from .._threads import spawn
 from ._fake_member import Supplied, check_jobs, copied, size_of
 
 MAX_RUNS = 1_000  # Each replays all earlier ones, so an endless workflow must be stopped early.
@@ -96,11 +96,12 @@ class FakeJob:
     def answer(self, message: Message) -> Message | None:
         """Answers a consumer's request. A take after the end of the job gets no answer."""
         request = message["body"]
-        if request["op"] == "take" and self.ended.is_set():
+        is_poll = request["op"] == "take" and "settle" not in request
+        if is_poll and self.ended.is_set():
             return None
         if request["op"] in ("heartbeat", "close"):  # These must not wait for a slow child.
             return {"type": "reply", "body": {"cancelled": []}}
-        if not self._mutex.acquire(timeout=TAKE_WAIT_S if request["op"] == "take" else -1):
+        if not self._mutex.acquire(timeout=TAKE_WAIT_S if is_poll else -1):
             return {"type": "reply", "body": {"jobs": [], "cursor": self.run.runs}}
         try:
             return {"type": "reply", "body": self._execute(request["op"], request)}
@@ -110,11 +111,11 @@ class FakeJob:
     def _execute(self, op: str, request: Message) -> Message:
         if op == "open":
             return {"consumer": "consumer", "leaseMs": DAY_MS}
+        for settlement in request.get("settle", ()):
+            self._apply(settlement, self._settle)
         if op == "take":
             return {"jobs": self._deliver(), "cursor": self.run.runs, "runTimeoutMs": DAY_MS}
-        if op == "settle":
-            self._apply(request["settle"][0], self._settle)
-        elif op == "record":
+        if op == "record":
             self._apply(request["writes"][0], self._record)
         elif op == "complete":
             self._apply(request, self._complete)

@@ -12,12 +12,12 @@ from .._client import Client
 from .._codec import Message, decode, encode, json_copy
 from .._config import Address
 from .._connector import Connector
-from .._consumer import QUEUE_SERVICE
 from .._deadline import Deadline
 from .._errors import ClusterError, error_text
 from .._peer import Peer
-from .._session import Session
-from .._threads import CoroutineRunner, spawn
+from .._pool import spawn
+from .._session import QUEUE_SERVICE, Session
+from .._threads import CoroutineRunner
 
 FAKE_ADDRESS = Address("fake.invalid", 1)  # It is never dialled or looked up.
 BODY_BYTES = 524_288  # The cluster's limit for a job.
@@ -83,7 +83,8 @@ class FakeMember:
             for event in body["events"]:
                 if not re.fullmatch(r"[^\s*>.]+(\.[^\s*>.]+)*", event["topic"]):
                     raise ClusterError("BAD_REQUEST", f'Invalid topic "{event["topic"]}"')
-            self.events += [(event["topic"], event["body"]) for event in body["events"]]
+            for event in body["events"]:
+                self.events += [(event["topic"], b) for b in event.get("bodies") or [event["body"]]]
             return {"deliveries": 0, "jobs": 0}
         if service == QUEUE_SERVICE:
             if body["op"] != "put":
@@ -136,7 +137,7 @@ class MemoryChannel:
     def was_paused(self) -> bool:
         return False
 
-    def shutdown(self) -> None:
+    def shutdown(self, when_written: bool = False) -> None:
         self._inbox.put(b"")
 
     def close(self) -> None:
