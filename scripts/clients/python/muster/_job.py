@@ -220,7 +220,7 @@ class Job:
         # A handler that returns after an abort may have left its work unfinished.
         self._has_succeeded = failure is None and not self.cancelled.is_set()
 
-    def _shared_settlement(self, result: Any) -> bytes | None:
+    def _plain_settlement(self, result: Any) -> bytes | None:
         """Returns the settlement of a job that is simply done. Others need `_conclude`."""
         writer = self._writer
         if (
@@ -237,7 +237,7 @@ class Job:
             return None
 
     def _conclude(self, result: Any, on_failure: Callable[[BaseException, Job], object]) -> None:
-        """Settles the job with requests of its own, after `_end_run`."""
+        """Settles the job after `_end_run`, and blocks until that is confirmed."""
         self._settler = threading.current_thread()
         try:
             self._settle_run(result, on_failure)
@@ -301,7 +301,14 @@ class Job:
             raise Suspended
 
     async def _settle(self, **fields: Any) -> None:
-        await self._end({"op": "settle", "settle": [{"token": self.token, **fields}]})
+        settlement = {"token": self.token, **fields}
+        # A take that carries a failure is not given that job again.
+        if threading.current_thread() is self._settler:
+            data = encode_part(settlement, SETTLEMENT_DEPTH)
+            async with self._writer.turn:
+                if not self._writer.is_settled and await self._holder.settle_with_take(self.token, data):
+                    return
+        await self._end({"op": "settle", "settle": [settlement]})
 
     async def _end(self, request: Message) -> None:
         async with self._writer.turn:

@@ -18,6 +18,9 @@ class JobHolder(Protocol):
 
     async def send(self, request: Message, traceparent: str | None = None) -> Message: ...
 
+    async def settle_with_take(self, token: str, settlement: bytes) -> bool:
+        """Frees the job's slot. Returns False unless the settlement was confirmed."""
+
     def check_lease(self) -> None: ...
 
     async def report(self, error: ClusterError) -> None: ...
