@@ -734,6 +734,9 @@ class JobHolder(Protocol):
 
     async def send(self, request: Message, traceparent: str | None = None) -> Message: ...
 
+    async def settle_with_take(self, token: str, settlement: bytes) -> bool:
+        """Frees the job's slot. Returns False unless the settlement was confirmed."""
+
     def check_lease(self) -> None: ...
 
     async def report(self, error: ClusterError) -> None: ...
@@ -5132,7 +5135,7 @@ class Job:
         # A handler that returns after an abort may have left its work unfinished.
         self._has_succeeded = failure is None and not self.cancelled.is_set()
 
-    def _shared_settlement(self, result: Any) -> bytes | None:
+    def _plain_settlement(self, result: Any) -> bytes | None:
         """Returns the settlement of a job that is simply done. Others need `_conclude`."""
         writer = self._writer
         if (
@@ -5149,7 +5152,7 @@ class Job:
             return None
 
     def _conclude(self, result: Any, on_failure: Callable[[BaseException, Job], object]) -> None:
-        """Settles the job with requests of its own, after `_end_run`."""
+        """Settles the job after `_end_run`, and blocks until that is confirmed."""
         self._settler = threading.current_thread()
         try:
             self._settle_run(result, on_failure)
@@ -5213,7 +5216,16 @@ class Job:
             raise Suspended
 
     async def _settle(self, **fields: Any) -> None:
-        await self._end({"op": "settle", "settle": [{"token": self.token, **fields}]})
+        settlement = {"token": self.token, **fields}
+        # A take that carries a failure is not given that job again.
+        if threading.current_thread() is self._settler:
+            data = encode_part(settlement, SETTLEMENT_DEPTH)
+            async with self._writer.turn:
+                if not self._writer.is_settled and await self._holder.settle_with_take(
+                    self.token, data
+                ):
+                    return
+        await self._end({"op": "settle", "settle": [settlement]})
 
     async def _end(self, request: Message) -> None:
         async with self._writer.turn:
@@ -5793,6 +5805,13 @@ def _call_back(name: str, callback: Callable[..., object], *arguments: object) -
         log_error(f"{name} failed", error)
 
 
+class Settlement(NamedTuple):
+    """A settlement that shares a request."""
+
+    data: bytes
+    answers: Inbox | None  # Gets whether it was confirmed, if a thread waits for that.
+
+
 class JobWorker:
     """Runs a queue's jobs under one lease after another."""
 
@@ -5880,7 +5899,7 @@ class Consumer:
         self._held_until = sent_at + self._lease_s
         self._retired = Cancellation()
         self._reason: ClusterError | None = None
-        self._done: dict[str, bytes] = {}  # The settlements that are not confirmed, by token.
+        self._settling: dict[str, Settlement] = {}  # The others, by token.
         self._unsent: deque[str] = deque()  # Those of them that are in no request yet.
         self._is_take_due = True  # Whether a take will soon carry them.
         self._is_settling = False  # Whether a thread sends them instead.
@@ -5945,7 +5964,7 @@ class Consumer:
             if self.ended.is_set():
                 return
             with self._changed:
-                self._unsent = deque(self._done)  # Those in flight too: they may not arrive.
+                self._unsent = deque(self._settling)  # Those in flight too: they may not arrive.
             self._settle_all(deadline)
             with suppress(ClusterError):
                 self._worker.send(deadline, {"op": "close", "consumer": self._id})
@@ -5995,15 +6014,25 @@ class Consumer:
     def _share(self, job: Job, outcome: Outcome) -> bool:
         """Ends the run. Returns whether its settlement now waits for a shared request."""
         job._end_run(outcome.error)
-        settlement = job._shared_settlement(outcome.value)
+        settlement = job._plain_settlement(outcome.value)
         if settlement is None:
             return False
+        self._queue(job.token, Settlement(settlement, None))
+        return True
+
+    async def settle_with_take(self, token: str, settlement: bytes) -> bool:
+        if token in self._settling:  # A shared request has failed it already.
+            return False
+        answers = Inbox()
+        self._queue(token, Settlement(settlement, answers))
+        return bool(await Deadline(None).wait(answers))
+
+    def _queue(self, token: str, settlement: Settlement) -> None:
         with self._changed:
-            self._done[job.token] = settlement
-            self._unsent.append(job.token)
+            self._settling[token] = settlement
+            self._unsent.append(token)
             self._free_slot()
             self._settle_without_take()
-        return True
 
     def _conclude(self, job: Job, result: Any) -> None:
         try:
@@ -6016,7 +6045,7 @@ class Consumer:
                 self._forget(job)
 
     def _forget(self, job: Job) -> None:
-        if self.jobs.pop(job.token, None) and self._done.pop(job.token, None) is None:
+        if self.jobs.pop(job.token, None) and self._settling.pop(job.token, None) is None:
             self._free_slot()
         if not self.jobs and self._retired.is_set():
             self._changed.notify()
@@ -6028,14 +6057,14 @@ class Consumer:
         if not self._worker.slot_freed.is_set():
             self._worker.slot_freed.set()
 
-    def _next_batch(self) -> dict[str, bytes]:
-        batch: dict[str, bytes] = {}
+    def _next_batch(self) -> dict[str, Settlement]:
+        batch: dict[str, Settlement] = {}
         size = 0
         while self._unsent and len(batch) < BATCH_JOBS and size < SETTLEMENT_BYTES:
             token = self._unsent.popleft()
-            if settlement := self._done.get(token):
+            if settlement := self._settling.get(token):
                 batch[token] = settlement
-                size += len(settlement)
+                size += len(settlement.data)
         return batch
 
     def _settle_without_take(self) -> None:
@@ -6053,13 +6082,14 @@ class Consumer:
             self._send_batch(deadline, {"op": "settle"}, batch)
 
     def _send_batch(
-        self, deadline: Deadline, request: Message, batch: dict[str, bytes]
+        self, deadline: Deadline, request: Message, batch: dict[str, Settlement]
     ) -> Message | None:
         """Sends settlements with a request. Returns None if that failed.
 
         A job whose settlement is not confirmed repeats it alone, and so meets only its own error.
         """
-        body = EncodedBody({**request, "queue": self._worker.queue}, "settle", batch.values())
+        items = [settlement.data for settlement in batch.values()]
+        body = EncodedBody({**request, "queue": self._worker.queue}, "settle", items)
         reply = None
         try:
             with suppress(ClusterError):
@@ -6068,13 +6098,17 @@ class Consumer:
             refused = batch if reply is None else reply.get("refused", ())
             with self._changed:
                 for job in filter(None, map(self.jobs.get, batch)):
-                    if job.token in refused:
-                        result = json.loads(batch[job.token])["result"]
-                        spawn(partial(self._conclude, job, result))
-                    else:
-                        job._writer.is_settled = True
-                        self._forget(job)
+                    self._answer(job, batch[job.token], job.token not in refused)
         return reply
+
+    def _answer(self, job: Job, settlement: Settlement, is_confirmed: bool) -> None:
+        if is_confirmed:
+            job._writer.is_settled = True
+            self._forget(job)
+        if settlement.answers:
+            settlement.answers.put(is_confirmed)
+        elif not is_confirmed:
+            spawn(partial(self._conclude, job, json.loads(settlement.data)["result"]))
 
     def _has_expired(self) -> bool:
         return steady_time() >= self._held_until

@@ -306,7 +306,9 @@ class Job:
         if threading.current_thread() is self._settler:
             data = encode_part(settlement, SETTLEMENT_DEPTH)
             async with self._writer.turn:
-                if not self._writer.is_settled and await self._holder.settle_with_take(self.token, data):
+                if not self._writer.is_settled and await self._holder.settle_with_take(
+                    self.token, data
+                ):
                     return
         await self._end({"op": "settle", "settle": [settlement]})
 
