@@ -4,6 +4,7 @@ import {
   type Millis,
   onAbort,
   OUTCOME_UNKNOWN,
+  plainJson,
 } from "../../base/core/mod.ts";
 import type { Leadership } from "../../cluster/consensus/mod.ts";
 import type { MembershipService } from "../../cluster/membership/mod.ts";
@@ -180,7 +181,10 @@ export class Queues implements Part, QueueEngine {
     return this.engine?.preload();
   }
 
-  /** Executes a request of this process, which has no connection to enforce its deadline. */
+  /**
+   * Executes a request of this process, which has no connection to enforce its deadline. The reply
+   * has no `EncodedJson`.
+   */
   execute<Request extends QueueRequest>(
     request: Request,
     caller: QueueCaller,
@@ -194,7 +198,10 @@ export class Queues implements Part, QueueEngine {
       reject(new ClusterError("CANCELLED", "The request was cancelled", OUTCOME_UNKNOWN));
     });
     const traceparent = isTraceparent(caller.traceparent) ? caller.traceparent : undefined;
-    this.#execute(request, { ...caller, traceparent }).then(resolve, reject);
+    this.#execute(request, { ...caller, traceparent }).then(
+      (reply) => resolve(plainJson(reply)),
+      reject,
+    );
     return promise.finally(() => {
       timer.cancel();
       stopListening();

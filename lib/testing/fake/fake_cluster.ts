@@ -11,6 +11,7 @@ import {
   type Message,
   type Millis,
   onAbort,
+  plainJson,
   type Ports,
 } from "../../base/core/mod.ts";
 import { clientPorts } from "../../base/io/mod.ts";
@@ -165,7 +166,7 @@ function isSignal(signal: unknown): boolean {
 function engineOf(job: FakeJob): QueueEngine {
   return {
     async execute(request, { signal }): Promise<never> {
-      const reply = await job.execute(structuredClone(request));
+      const reply = await job.execute(structuredClone(plainJson(request)));
       if (reply !== undefined) return structuredClone(reply) as never;
       return await new Promise((_, reject) => {
         const cancel = () => reject(new ClusterError("CANCELLED", "The request was cancelled"));

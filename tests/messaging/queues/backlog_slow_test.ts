@@ -5,6 +5,7 @@ import { ClusterError, parseAddress, retry, type Store } from "../../../lib/base
 import { openDataFolder } from "../../../lib/base/io/disk/mod.ts";
 import { systemPorts } from "../../../lib/base/io/mod.ts";
 import { type Node, startNode } from "../../../lib/node/mod.ts";
+import type { Queue } from "../../../lib/mod.ts";
 import { proveBacklog } from "../../prove/backlog.ts";
 import { DurableCluster, type Launcher } from "../../support/durable_cluster.ts";
 import { run } from "../../support/cli_harness.ts";
@@ -13,6 +14,8 @@ import { eventually } from "../../support/eventually.ts";
 import { NO_FULL_DISK, onSmallDisk } from "../../support/full_disk.ts";
 import { KillablePorts } from "../../support/killable_ports.ts";
 import { KillableStore } from "../../support/killable_store.ts";
+import { ProcessCluster } from "../../support/process_cluster.ts";
+import { HAS_RELEASES, LAST_RELEASE, mainOf } from "../../support/release.ts";
 
 /** Nodes in this process, which take a snapshot after so many entries. */
 const inProcess = (snapshotEntries: number): Launcher => ({
@@ -81,6 +84,54 @@ Deno.test("bodies that left memory before any snapshot survive a crash and reach
   const hasSnapshot = store.latestSnapshot() !== undefined;
   store.close();
   assert(hasSnapshot, "the trimmed log called for a snapshot");
+});
+
+Deno.test({
+  name: "large jobs count the same from a log, from a snapshot and on the last release",
+  ignore: !HAS_RELEASES,
+  async fn() {
+    await using released = new ProcessCluster(await mainOf(LAST_RELEASE));
+    await using cluster = new DurableCluster({
+      async start(place, address) {
+        const { name, port, directory } = place;
+        if (name !== "old") return inProcess(name === "log" ? Infinity : 4).start(place, address);
+        const flags = ["--myport", `${port}`, "--data", directory, "--makeMasterOnError"];
+        const node = await released.start(name, { address }, ...flags);
+        return { pid: node.pid, kill: () => released.kill(node) };
+      },
+    });
+    const [old, ...current] = ["old", "log", "snapshot"].map((name) => cluster.place(name));
+    const places = [old!, ...current];
+    for (const place of places) await cluster.start(place);
+    const text = 'é"\\\n東😀'.repeat(2_000);
+    // A lone surrogate keeps a body from being carried.
+    const bodies = [text, { text, numbers: [0.1, 1e21] }, [`\ud800${text}`], text.repeat(12)];
+    const ids: string[] = [];
+    const sizeOf = (body: unknown) => new TextEncoder().encode(JSON.stringify({ body })).length;
+    const roundBytes = bodies.reduce((sum, body) => sum + sizeOf(body), 0);
+    const leadInTurns = async (use: (queue: Queue) => Promise<void>) => {
+      for (const [at, { name, address }] of places.entries()) {
+        await cluster.allVote();
+        await inProcess(Infinity).run("transfer", name, "--clusterip", address);
+        await using client = await cluster.connect([places[(at + 1) % places.length]!]);
+        await use(client.queue("large"));
+      }
+    };
+    await leadInTurns(async (queue) => {
+      await queue.create({ maxBytes: places.length * roundBytes });
+      for (const body of bodies) ids.push((await queue.put(body)).id);
+    });
+    for (const place of current) {
+      await cluster.kill(place);
+      await cluster.start(place);
+    }
+    await leadInTurns(async (queue) => {
+      assertEquals((await queue.show()).bytes, places.length * roundBytes);
+      await assertRejects(() => queue.put(0), ClusterError, "would exceed");
+      const jobs = await Promise.all(ids.map((id) => queue.job(id)));
+      assertEquals(jobs.map(({ body }) => body), places.flatMap(() => bodies));
+    });
+  },
 });
 
 Deno.test("a voter of a secured cluster gets the bodies that it missed after the log was trimmed", async () => {

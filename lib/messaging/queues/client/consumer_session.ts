@@ -1,5 +1,6 @@
 import {
   ClusterError,
+  encodeJson,
   LEASE_STEP_MS,
   type Millis,
   sleep,
@@ -170,7 +171,7 @@ export class ConsumerSession implements JobHolder {
     ) {
       const { settlement } = this.#pending[count] as Pending;
       if ("result" in settlement || "error" in settlement || "waits" in settlement) {
-        bytes += 3 * JSON.stringify(settlement).length;
+        bytes += 3 * encodeJson(settlement).length;
       }
     }
     return this.#pending.splice(0, count);

@@ -1,4 +1,4 @@
-import { type Clock, ClusterError, type Millis } from "../../../base/core/mod.ts";
+import { type Clock, ClusterError, encodeJson, type Millis } from "../../../base/core/mod.ts";
 import {
   type EnqueuedJob,
   type NewJob,
@@ -78,7 +78,7 @@ export class PutBatcher {
   }
 
   #batchFor(queue: string, job: NewJob): Batch {
-    const characters = JSON.stringify(job).length;
+    const characters = encodeJson(job).length;
     let batch = this.#open;
     if (
       batch?.queue !== queue || batch.jobs.length >= SHARED_JOBS ||

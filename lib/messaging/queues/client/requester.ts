@@ -1,9 +1,13 @@
 import {
+  carriedJson,
   checkSignal,
   type Clock,
   ClusterError,
   copyToSend,
+  type EncodedJson,
+  encodeJson,
   isInteger,
+  jsonFault,
   type Millis,
   type Ports,
   RequestYielder,
@@ -11,6 +15,7 @@ import {
 import type { AskOptions } from "../../../cluster/state/access/mod.ts";
 import { PutBatcher } from "./put_batcher.ts";
 import {
+  BODY_DEPTH,
   type EnqueuedJob,
   type NewJob,
   parseQueueRequest,
@@ -25,12 +30,42 @@ import {
 export const RETRY_PAUSE_MS = 250;
 
 /**
- * Copies a program's request as it would travel, and validates it.
+ * Copies a program's request as it would travel, and validates it. Large bodies and results become
+ * `EncodedJson`, so they are encoded only here.
  *
  * @throws {ClusterError} `BAD_REQUEST` or `TOO_LARGE`.
  */
 export function copyRequest<Request extends QueueRequest>(request: Request): Request {
-  return parseQueueRequest(copyToSend(request)) as Request;
+  return parseQueueRequest(copyToSend(withEncoded(request))) as Request;
+}
+
+function withEncoded(request: QueueRequest): unknown {
+  if (request.op === "settle") {
+    return { ...request, settle: encodeEach(request.settle, "result") };
+  }
+  return request.op === "put" ? { ...request, jobs: encodeEach(request.jobs, "body") } : request;
+}
+
+/** Encodes a field of each item, up to the first that is small or that `copyRequest` will refuse. */
+function encodeEach(items: unknown, field: string): unknown {
+  if (!Array.isArray(items)) return items;
+  const encoded: unknown[] = [];
+  for (const item of items) {
+    const value = item?.constructor === Object ? encodedToSend(item[field], BODY_DEPTH) : undefined;
+    if (value === undefined) break;
+    encoded.push({ ...item, [field]: value });
+  }
+  return encoded.length === 0 ? items : encoded.concat(items.slice(encoded.length));
+}
+
+function encodedToSend(value: unknown, levels: number): EncodedJson | undefined {
+  try {
+    return jsonFault(value, levels) === undefined
+      ? carriedJson(encodeJson(value), levels)
+      : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 /** Sends a program's requests to an engine that retries them. */

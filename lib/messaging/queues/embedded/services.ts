@@ -11,6 +11,7 @@ import {
   unchecked,
 } from "../../../base/core/shapes/mod.ts";
 import {
+  carriedOfRequest,
   needsOfQueueRequest,
   parseQueueRequest,
   type QueueCaller,
@@ -25,7 +26,7 @@ type Forwarded =
 /** Executes a request that another member has authorized. */
 export const QUEUE_MASTER: SingleService<Forwarded, unknown> = singleService<Forwarded, unknown>(
   "muster.queue-master",
-  { from: "member" },
+  { from: "member", carried: carriedOfRequest("body.request") },
   {
     request: openObject({
       request: shape<QueueRequest>({}, (value) => void parseQueueRequest(value)),

@@ -1,4 +1,12 @@
-import { ClusterError, type Json, type Millis, utf8Bytes } from "../../../base/core/mod.ts";
+import {
+  CARRIED_BYTES,
+  ClusterError,
+  EncodedJson,
+  encodedSize,
+  type Json,
+  type Millis,
+  utf8Bytes,
+} from "../../../base/core/mod.ts";
 import { CommandError } from "../../../cluster/state/store/mod.ts";
 import { type Allows, scheduleProblem } from "../authorization.ts";
 import {
@@ -42,6 +50,12 @@ export function orThrow<T>(result: T | CommandError): T {
 /** Parses a blob. */
 export function read<T = Json>({ blobs }: Catalog, blob: number): T {
   return JSON.parse(blobs.read(blob) as string);
+}
+
+/** A blob as a value for a reply. A large one stays encoded. */
+function readToSend({ blobs }: Catalog, blob: number): Json {
+  const text = blobs.read(blob) as string;
+  return text.length < CARRIED_BYTES ? JSON.parse(text) : new EncodedJson(text) as unknown as Json;
 }
 
 /** Describes a queue. */
@@ -103,7 +117,7 @@ export function jobInfo(
   if (reason !== undefined) info.reason = reason;
   if (error !== 0) info.error = read<string>(catalog, error);
   if (progress !== null) info.progress = structuredClone(progress);
-  if (state === "done") info.result = blob === 0 ? null : read(catalog, blob);
+  if (state === "done") info.result = blob === 0 ? null : readToSend(catalog, blob);
   const payload = job.flow?.payload || (state === "done" ? 0 : blob);
   if (withPayload && payload !== 0) Object.assign(info, read<JobPayload>(catalog, payload));
   if (withPayload && checkpoint !== 0) info.checkpoint = read(catalog, checkpoint);
@@ -122,7 +136,7 @@ export function jobPage(catalog: Catalog, request: QueueRequest<"peek">): JobPag
     const job = queue.jobs.get((rows[count] as Row)[1]) as JobRecord;
     if (state === "cancelled" && job.state !== state) continue;
     const info = jobInfo(catalog, queue, job, true);
-    bytes += utf8Bytes(JSON.stringify(info));
+    bytes += encodedSize(info);
     if (bytes > JOB_BATCH_BYTES && jobs.length > 0) break;
     jobs.push(info);
   }
@@ -184,40 +198,60 @@ export function stepPage(
   return { records, next: null };
 }
 
-/** Attaches payloads to the jobs of a take, leaving out those that a later entry took back. */
+/**
+ * Attaches payloads to the jobs of a take, leaving out those that a later entry took back. A large
+ * delivery is `EncodedJson`.
+ */
 export function deliveriesOf(catalog: Catalog, queue: StoredQueue, { jobs }: Taken): Delivery[] {
   const held = jobs.filter(({ hold }) => queue.deliveries.holds.get(hold.serial) === hold);
-  return held.map(({ hold, job }) => {
-    const delivery = read<Delivery>(catalog, job.blob);
-    delivery.id = catalog.idOf(job.serial);
-    delivery.token = tokenOf(hold);
-    delivery.attempt = 1;
-    if (queue.record.options.transactional) delivery.transactional = true;
-    if (hold.resource !== undefined) delivery.onePhase = hold.resource;
-    const current = job.history || job.flow ? queue.jobs.get(job.serial) as JobRecord : job;
-    const { history, flow } = current;
-    const { replies, attempts } = queue.record.options;
-    if (replies) {
-      const isLast = (history?.failures ?? 0) + 1 >= attempts;
-      const isFinal = replies === "first-failure" || (replies === "last-failure" && isLast);
-      delivery.replies = isFinal ? "all" : "success";
+  return held.map((taken) => {
+    const payload = catalog.blobs.read(taken.job.blob) as string;
+    if (payload.length < CARRIED_BYTES) {
+      return deliveryOf(catalog, queue, taken, JSON.parse(payload));
     }
-    if (hasRecords(current) || queue.keepsHistory(current) || flow?.isCancelled) {
-      // The take has left no room in the reply for outcomes that arrived since.
-      const bytes = Math.min(job.flow?.recordBytes ?? 0, DELIVERED_RECORD_BYTES);
-      // A library may take an empty last page for a job that needs no replay.
-      const isFetched = hasRecords(current)
-        ? (flow?.records ?? 0) > DELIVERED_RECORDS
-        : flow?.isCancelled;
-      delivery.workflow = isFetched
-        ? { records: [], next: 0 }
-        : stepPage(catalog, current, 0, bytes, 0);
-      if (flow?.isCancelled && !hold.isCancelled) delivery.workflow.cancelled = true;
-    }
-    if (history === undefined) return delivery;
-    delivery.attempt += history.failures + history.crashes + history.losses;
-    if (history.checkpoint !== 0) delivery.checkpoint = read(catalog, history.checkpoint);
-    if (history.isSuspect) delivery.suspect = true;
-    return delivery;
+    // Both are objects, and have no key in common.
+    const rest = `,${JSON.stringify(deliveryOf(catalog, queue, taken, {})).slice(1)}`;
+    const bytes = taken.job.bytes - 1 + utf8Bytes(rest);
+    return new EncodedJson(payload.slice(0, -1) + rest, bytes) as unknown as Delivery;
   });
+}
+
+/** Adds the fields of a delivery to `payload`. */
+function deliveryOf(
+  catalog: Catalog,
+  queue: StoredQueue,
+  { hold, job }: Taken["jobs"][number],
+  payload: Partial<JobPayload>,
+): Delivery {
+  const delivery = payload as Delivery;
+  delivery.id = catalog.idOf(job.serial);
+  delivery.token = tokenOf(hold);
+  delivery.attempt = 1;
+  if (queue.record.options.transactional) delivery.transactional = true;
+  if (hold.resource !== undefined) delivery.onePhase = hold.resource;
+  const current = job.history || job.flow ? queue.jobs.get(job.serial) as JobRecord : job;
+  const { history, flow } = current;
+  const { replies, attempts } = queue.record.options;
+  if (replies) {
+    const isLast = (history?.failures ?? 0) + 1 >= attempts;
+    const isFinal = replies === "first-failure" || (replies === "last-failure" && isLast);
+    delivery.replies = isFinal ? "all" : "success";
+  }
+  if (hasRecords(current) || queue.keepsHistory(current) || flow?.isCancelled) {
+    // The take has left no room in the reply for outcomes that arrived since.
+    const bytes = Math.min(job.flow?.recordBytes ?? 0, DELIVERED_RECORD_BYTES);
+    // A library may take an empty last page for a job that needs no replay.
+    const isFetched = hasRecords(current)
+      ? (flow?.records ?? 0) > DELIVERED_RECORDS
+      : flow?.isCancelled;
+    delivery.workflow = isFetched
+      ? { records: [], next: 0 }
+      : stepPage(catalog, current, 0, bytes, 0);
+    if (flow?.isCancelled && !hold.isCancelled) delivery.workflow.cancelled = true;
+  }
+  if (history === undefined) return delivery;
+  delivery.attempt += history.failures + history.crashes + history.losses;
+  if (history.checkpoint !== 0) delivery.checkpoint = read(catalog, history.checkpoint);
+  if (history.isSuspect) delivery.suspect = true;
+  return delivery;
 }

@@ -1,4 +1,4 @@
-import type { ErrorData, Json, Millis } from "../../../base/core/mod.ts";
+import { encodeJson, type ErrorData, type Json, type Millis } from "../../../base/core/mod.ts";
 import {
   type Delivery,
   JOB_ERROR_CHARACTERS,
@@ -58,7 +58,7 @@ export function encodeSettlements(settlements: readonly Settlement[]): object {
     if (settlement.action === "done") {
       const { result = null } = settlement;
       group.done.push(delivery);
-      if (result !== null) group.results[delivery] = JSON.stringify(result);
+      if (result !== null) group.results[delivery] = encodeJson(result);
     } else {
       const text = "error" in settlement ? settlement.error : undefined;
       const error = JSON.stringify(text?.slice(0, JOB_ERROR_CHARACTERS));

@@ -1,4 +1,10 @@
-import { type Clock, type ClusterError, isInDoubt, type Millis } from "../../../base/core/mod.ts";
+import {
+  type Clock,
+  type ClusterError,
+  encodeJson,
+  isInDoubt,
+  type Millis,
+} from "../../../base/core/mod.ts";
 import type {
   EnqueuedJob,
   NewJob,
@@ -36,7 +42,7 @@ export function encodeJobs(
       }
     )),
     lines: jobs.map(({ body, key, group, id }, index) =>
-      JSON.stringify({
+      encodeJson({
         body,
         key,
         group,

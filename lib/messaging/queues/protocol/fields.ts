@@ -1,13 +1,15 @@
 import {
   badRequest,
   ClusterError,
+  EncodedJson,
+  encodedSize,
   isNonEmptyString,
   type Json,
   LEASE_MIN_MS,
   type Need,
   nestingFault,
+  piecesBytes,
   SERVICE_NAME_CHARACTERS,
-  utf8Bytes,
 } from "../../../base/core/mod.ts";
 import {
   array,
@@ -62,9 +64,11 @@ export function json(limit: number): Shape<Json> {
       const message = `"${field}" must have at most ${BODY_DEPTH} levels and no key "__proto__"`;
       throw new ClusterError("BAD_REQUEST", message);
     }
-    const text = JSON.stringify(value);
-    if (text.length * 3 <= limit || utf8Bytes(text) <= limit) return;
-    const message = `"${field}" has ${utf8Bytes(text)} bytes; the limit is ${limit}`;
+    const text = EncodedJson.split(value);
+    if (typeof text === "string" && text.length * 3 <= limit) return;
+    const bytes = piecesBytes(text);
+    if (bytes <= limit) return;
+    const message = `"${field}" has ${bytes} bytes; the limit is ${limit}`;
     throw new ClusterError("TOO_LARGE", message, { details: { limit } });
   });
 }
@@ -278,7 +282,7 @@ export const children: typeof childJobs = shape(
     childJobs(value, field);
     const jobs = value as { body: Json }[];
     if (jobs.length === 0) throw new ClusterError("BAD_REQUEST", `"${field}" must not be empty`);
-    const bytes = jobs.reduce((sum, { body }) => sum + utf8Bytes(JSON.stringify(body)), 0);
+    const bytes = jobs.reduce((sum, { body }) => sum + encodedSize(body), 0);
     if (bytes <= STEP_BYTES) return;
     const message = `The children's bodies have ${bytes} bytes; the limit is ${STEP_BYTES}`;
     throw new ClusterError("TOO_LARGE", message, { details: { limit: STEP_BYTES } });

@@ -1,4 +1,9 @@
-import { ClusterError, type Need, OUTCOME_UNKNOWN } from "../../../base/core/mod.ts";
+import {
+  type CarriedPaths,
+  ClusterError,
+  type Need,
+  OUTCOME_UNKNOWN,
+} from "../../../base/core/mod.ts";
 import {
   fieldsOf,
   needsOfOperation,
@@ -20,9 +25,15 @@ export const QUEUE_SERVICE = "muster.queue";
 /** The system service that takes a {@linkcode QueueRequest} at any member. */
 export const QUEUES: TableService<typeof QUEUE_OPERATIONS> = /* @__PURE__ */ tableService(
   QUEUE_SERVICE,
-  { from: "anyone" },
+  { from: "anyone", carried: /* @__PURE__ */ carriedOfRequest("body") },
   QUEUE_OPERATIONS,
 );
+
+/** Where the request at `path` may have bodies and results as `EncodedJson`, for any engine. */
+export function carriedOfRequest(path: string): CarriedPaths {
+  return ["jobs[].body", "then.jobs[].body", "settle[].result", "result"]
+    .map((field) => `${path}.${field}`);
+}
 
 /** The settings of a queue that was created without any. Replicas store them: never add one. */
 export const DEFAULT_QUEUE_OPTIONS: Readonly<QueueOptions> = {

@@ -5,13 +5,16 @@
  *
  * @module
  */
-import { isJsonObject, type Json } from "../../../base/core/mod.ts";
+import { EncodedJson, isJsonObject, type Json } from "../../../base/core/mod.ts";
 
 /** The key of a sealed value's descriptor. */
 export const SEAL = "muster.xatmi";
 
 /** The descriptor of a value, if it is sealed. */
 export function descriptorOf(value: Json | undefined): Record<string, Json> | undefined {
+  if (value instanceof EncodedJson) {
+    return value.text.includes(SEAL) ? descriptorOf(value.parse<Json>()) : undefined;
+  }
   return isJsonObject(value) && isJsonObject(value[SEAL]) ? value[SEAL] : undefined;
 }
 

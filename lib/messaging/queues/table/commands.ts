@@ -1,4 +1,12 @@
-import { ClusterError, type Json, type Millis, utf8Bytes } from "../../../base/core/mod.ts";
+import {
+  ClusterError,
+  EncodedJson,
+  encodedSize,
+  encodeJson,
+  type Json,
+  type Millis,
+  utf8Bytes,
+} from "../../../base/core/mod.ts";
 import type { KeyChanges } from "../../../cluster/state/store/mod.ts";
 import {
   type JobMarker,
@@ -35,13 +43,21 @@ export function expiryTime({ now, frozenAt }: Stamp): Millis {
 export interface LoggedJob extends JobOptions {
   /** The queue, if it is not the command's. */
   queue?: string;
-  /** What is stored for it, usually as JSON text, which the log and the blob then share. */
+  /**
+   * What is stored for it. The log and the blob share its text, or that of a body that is
+   * `EncodedJson`, which is not escaped a second time.
+   */
   payload: string | JobPayload;
 }
 
 /** The text that is stored for a job. */
 export function payloadText({ payload }: LoggedJob): string {
-  return typeof payload === "string" ? payload : JSON.stringify(payload);
+  return typeof payload === "string" ? payload : encodeJson(payload);
+}
+
+/** The size of that text, which counts against the limits of its queue. */
+export function payloadBytes({ payload }: LoggedJob): number {
+  return typeof payload === "string" ? utf8Bytes(payload) : encodedSize(payload);
 }
 
 /** Characters of payload text in one command: escaped and encoded, they still fit a log entry. */
@@ -82,12 +98,16 @@ export function logJobs(
     const allowed = replyQueues && queuesNamedBy(body).filter((name) => replyQueues.includes(name));
     if (allowed?.length) payload.replyQueues = allowed;
     if (traceparent !== undefined) payload.traceparent = traceparent;
-    const text = JSON.stringify(payload);
-    if (isTooLargeToStore(text)) {
+    const isCarried = body instanceof EncodedJson;
+    const text = encodeJson(payload);
+    // Escaping JSON at most doubles it.
+    const surelyFits = isCarried && 2 * encodedSize(payload) < ESCAPED_BYTES;
+    if (!surelyFits && isTooLargeToStore(text)) {
       throw new ClusterError("TOO_LARGE", "The body is too large once its quotes are escaped");
     }
     characters += text.length;
-    return { payload: characters <= PAYLOAD_TEXT_CHARACTERS ? text : payload, ...options };
+    const isText = !isCarried && characters <= PAYLOAD_TEXT_CHARACTERS;
+    return { payload: isText ? text : payload, ...options };
   });
   return { jobs: logged, characters };
 }

@@ -1,4 +1,4 @@
-import { type Millis, utf8Bytes } from "../../../base/core/mod.ts";
+import { encodeJson, type Millis, utf8Bytes } from "../../../base/core/mod.ts";
 import { type Blobs, CommandError } from "../../../cluster/state/store/mod.ts";
 import {
   JOB_LOG_BYTES,
@@ -41,7 +41,7 @@ export function storedBytes(text: string): number {
 
 /** A record as it is stored. */
 export function recordText(content: RecordContent, at: Millis): string {
-  return JSON.stringify({ ...content, at });
+  return encodeJson({ ...content, at });
 }
 
 /** Checks that a job may get these steps or waits, and that many outcomes. */

@@ -1,4 +1,12 @@
-import { type Json, type Millis, SeededRandom, Signal, utf8Bytes } from "../../../base/core/mod.ts";
+import {
+  EncodedJson,
+  encodeJson,
+  type Json,
+  type Millis,
+  SeededRandom,
+  Signal,
+  utf8Bytes,
+} from "../../../base/core/mod.ts";
 import type { Blobs } from "../../../cluster/state/store/mod.ts";
 import {
   BATCH_JOBS,
@@ -154,8 +162,8 @@ export class QueueState {
   /** Stores a job's result. Unless the job keeps history, that is all that remains of it. */
   finish(job: JobRecord, state: "done" | "cancelled", result: Json, now: Millis): void {
     const { jobs, record } = this;
-    const text = result === null ? "" : JSON.stringify(result);
-    const bytes = text === "" ? 0 : utf8Bytes(text);
+    const text = result === null ? "" : encodeJson(result);
+    const bytes = result instanceof EncodedJson ? result.bytes : utf8Bytes(text);
     const isArchived = this.keepsHistory(job);
     // Evict first, so that the new result survives even if the clock went back.
     const budget = Math.max(record.options.keepResultsBytes, jobs.resultBytes - 1_024);

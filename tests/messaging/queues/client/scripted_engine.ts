@@ -1,5 +1,5 @@
 import { assert } from "@std/assert";
-import { ClusterError, type ErrorCode } from "../../../../lib/base/core/mod.ts";
+import { ClusterError, type ErrorCode, plainJson } from "../../../../lib/base/core/mod.ts";
 import {
   type Job,
   QueueClient,
@@ -38,7 +38,7 @@ export class ScriptedEngine {
   /** The requests that the test has not picked up, and the client has not given up. */
   readonly calls = new Set<Call>();
   readonly client = new QueueClient({ clock: this.clock, ids: { next: () => "id" } }, {
-    execute: (request, caller) => this.#receive({ ...request }, caller),
+    execute: (request, caller) => this.#receive(plainJson({ ...request }), caller),
   });
   readonly queue = this.client.queue("q");
   /** The codes that workers passed to `onError`. */
