@@ -14,6 +14,7 @@ const TRY_MS = 1_000;
 /** The cluster's queue engine, as a client reaches it through any member. */
 export function remoteQueues(client: FailoverClient): QueueEngine {
   return {
+    isRemote: true,
     async execute(request, { timeoutMs, signal, traceparent }): Promise<never> {
       const patience = {
         timeoutMs,

@@ -86,4 +86,4 @@ export type {
 } from "../store/mod.ts";
 export { PROBE_SERVICE, RequestWindow } from "./request_window.ts";
 export { COMMANDS_TOGETHER } from "./limits.ts";
-export { MEMBER_VALUES, REMOTE_VALUES, type ValuePassing } from "./value_passing.ts";
+export { encodedCopy, MEMBER_VALUES, REMOTE_VALUES, type ValuePassing } from "./value_passing.ts";

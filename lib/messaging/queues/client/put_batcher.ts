@@ -12,6 +12,8 @@ import { inMicrotask } from "./microtask.ts";
 const SHARED_JOBS = 32;
 /** Characters of those puts, unless the first alone is larger: far below a frame. */
 const SHARED_CHARACTERS = 65_536;
+/** A put with more characters than this never shares a request. */
+export const LONE_CHARACTERS = 32_768;
 /** The longest that puts wait to learn whether jobs with ids may share a request. */
 const PROBE_MS = 1_000;
 
@@ -78,7 +80,8 @@ export class PutBatcher {
   }
 
   #batchFor(queue: string, job: NewJob): Batch {
-    const characters = encodeJson(job).length;
+    const { length } = encodeJson(job);
+    const characters = length > LONE_CHARACTERS ? Infinity : length;
     let batch = this.#open;
     if (
       batch?.queue !== queue || batch.jobs.length >= SHARED_JOBS ||

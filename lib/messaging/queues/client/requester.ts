@@ -1,21 +1,23 @@
 import {
-  carriedJson,
   checkSignal,
   type Clock,
   ClusterError,
   copyToSend,
-  type EncodedJson,
-  encodeJson,
+  EncodedJson,
   isInteger,
-  jsonFault,
   type Millis,
   type Ports,
   RequestYielder,
 } from "../../../base/core/mod.ts";
-import type { AskOptions } from "../../../cluster/state/access/mod.ts";
-import { PutBatcher } from "./put_batcher.ts";
 import {
-  BODY_DEPTH,
+  type AskOptions,
+  encodedCopy,
+  MEMBER_VALUES,
+  REMOTE_VALUES,
+  type ValuePassing,
+} from "../../../cluster/state/access/mod.ts";
+import { LONE_CHARACTERS, PutBatcher } from "./put_batcher.ts";
+import {
   type EnqueuedJob,
   type NewJob,
   parseQueueRequest,
@@ -29,43 +31,43 @@ import {
 /** The pause after a request failed despite its own retries. */
 export const RETRY_PAUSE_MS = 250;
 
+/** Leaves the check of a body's text to the node, if a refusal there cannot fail another put. */
+const REMOTE_BODIES: ValuePassing = {
+  ...REMOTE_VALUES,
+  fromText: (text) =>
+    (text.length > LONE_CHARACTERS ? REMOTE_VALUES : MEMBER_VALUES).fromText(text),
+};
+
 /**
  * Copies a program's request as it would travel, and validates it. Large bodies and results become
  * `EncodedJson`, so they are encoded only here.
  *
  * @throws {ClusterError} `BAD_REQUEST` or `TOO_LARGE`.
  */
-export function copyRequest<Request extends QueueRequest>(request: Request): Request {
-  return parseQueueRequest(copyToSend(withEncoded(request))) as Request;
+export function copyRequest<Request extends QueueRequest>(
+  request: Request,
+  passing: ValuePassing = MEMBER_VALUES,
+): Request {
+  const encoded = request.op === "put"
+    ? { ...request, jobs: encodeEach(request.jobs, "body", passing) }
+    : request.op === "settle"
+    ? { ...request, settle: encodeEach(request.settle, "result", passing) }
+    : request;
+  return parseQueueRequest(copyToSend(encoded)) as Request;
 }
 
-function withEncoded(request: QueueRequest): unknown {
-  if (request.op === "settle") {
-    return { ...request, settle: encodeEach(request.settle, "result") };
-  }
-  return request.op === "put" ? { ...request, jobs: encodeEach(request.jobs, "body") } : request;
-}
-
-/** Encodes a field of each item, up to the first that is small or that `copyRequest` will refuse. */
-function encodeEach(items: unknown, field: string): unknown {
+/** Encodes a field of each item, up to the first that is small or invalid. */
+function encodeEach(items: unknown, field: string, passing: ValuePassing): unknown {
   if (!Array.isArray(items)) return items;
   const encoded: unknown[] = [];
   for (const item of items) {
-    const value = item?.constructor === Object ? encodedToSend(item[field], BODY_DEPTH) : undefined;
-    if (value === undefined) break;
+    // An accessor or a class may do anything, which is for `copyToSend` to judge.
+    if (item?.constructor !== Object || "toJSON" in item) break;
+    const value = encodedCopy(Object.getOwnPropertyDescriptor(item, field)?.value, passing);
+    if (!(value instanceof EncodedJson)) break;
     encoded.push({ ...item, [field]: value });
   }
   return encoded.length === 0 ? items : encoded.concat(items.slice(encoded.length));
-}
-
-function encodedToSend(value: unknown, levels: number): EncodedJson | undefined {
-  try {
-    return jsonFault(value, levels) === undefined
-      ? carriedJson(encodeJson(value), levels)
-      : undefined;
-  } catch {
-    return undefined;
-  }
 }
 
 /** Sends a program's requests to an engine that retries them. */
@@ -77,6 +79,7 @@ export class Requester {
   readonly #timeoutMs: Millis;
   readonly #yielder: RequestYielder;
   readonly #puts: PutBatcher;
+  readonly #passing: ValuePassing;
   #prefix: string | undefined;
   #requests = 0;
 
@@ -89,6 +92,7 @@ export class Requester {
     this.clock = clock;
     this.#ids = ids;
     this.#engine = engine;
+    this.#passing = engine.isRemote ? REMOTE_BODIES : MEMBER_VALUES;
     this.#timeoutMs = timeoutMs;
     this.#yielder = new RequestYielder(clock);
     this.#puts = new PutBatcher({
@@ -109,12 +113,13 @@ export class Requester {
     request: Request,
     options?: AskOptions,
   ): Promise<QueueReply<Request["op"]>> {
-    return await this.send(copyRequest(request), options);
+    return await this.send(copyRequest(request, this.#passing), options);
   }
 
   /** Copies, validates and enqueues one job, in one request with the other puts of this turn. */
   put(queue: string, job: NewJob): Promise<EnqueuedJob> {
-    return this.#puts.put(queue, copyRequest({ op: "put", queue, jobs: [job] }).jobs[0] as NewJob);
+    const { jobs } = copyRequest({ op: "put", queue, jobs: [job] }, this.#passing);
+    return this.#puts.put(queue, jobs[0] as NewJob);
   }
 
   /** Sends a valid request that shares no object with the program. */

@@ -489,6 +489,8 @@ export interface QueueCaller {
 
 /** Stores queues and schedules. Implementations must pass the queue compliance suite. */
 export interface QueueEngine {
+  /** Whether requests travel to a node, which checks their JSON. Default: false. */
+  readonly isRemote?: boolean;
   /**
    * Executes a request that has been validated and authorised. Any request may be sent again after
    * a retryable error, provided that it has a `requestId` where its operation takes one.

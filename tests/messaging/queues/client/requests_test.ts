@@ -41,6 +41,8 @@ Deno.test("a batch ends at another queue, another request, or its limits", async
   assertEquals(await puts(engine), [`[${Array(32).fill(0)}]`, "0"]);
   putAll(engine, ...["a", "b", "c"].map((letter) => letter.repeat(30_000)));
   assertEquals(await puts(engine), ["[aa,bb]", "cc"]);
+  putAll(engine, 1, "d".repeat(33_000), 2, 3);
+  assertEquals(await puts(engine), ["1", "dd", "[2,3]"]);
 });
 
 Deno.test("puts with deduplication ids share a request only if the engine allows it", async () => {
