@@ -36,15 +36,18 @@ export function formatTable(
   const { columns = Infinity } = fit;
   const whole = [...alignRight, ...fit.whole ?? []];
   const fitted = fittedWidths(widths, whole, columns, fit.leaveOut);
+  const fits = lineWidth(fitted) <= columns;
   const lineOf = (row: readonly string[]) => {
-    const cells = row.flatMap((cell, at) => {
+    const cells: string[] = [];
+    row.forEach((cell, at) => {
       const width = fitted[at];
-      if (width === undefined) return [];
-      const shown = clipText(cell, width);
+      if (width === undefined) return;
+      const shown = width === widths[at] ? cell : clipText(cell, width);
       const padding = " ".repeat(width - displayWidth(shown));
-      return [alignRight.includes(at) ? padding + shown : shown + padding];
+      cells.push(alignRight.includes(at) ? padding + shown : shown + padding);
     });
-    return clipText(cells.join(GAP).trimEnd(), columns);
+    const line = cells.join(GAP).trimEnd();
+    return fits ? line : clipText(line, columns);
   };
   return rows.flatMap((row) => wrapped(row, fit.wrap, fitted)).map(lineOf).join("\n");
 }
@@ -79,6 +82,11 @@ function fittedWidths(
   }
 }
 
+function lineWidth(widths: readonly (number | undefined)[]): number {
+  return widths.filter((width) => width !== undefined)
+    .reduce((sum, width) => sum + GAP.length + width, -GAP.length);
+}
+
 /** Narrows the widest columns to fit; `undefined` if one would have to go below `least`. */
 function shortened(
   widths: readonly (number | undefined)[],
@@ -87,9 +95,7 @@ function shortened(
   least: number,
 ): readonly (number | undefined)[] | undefined {
   const fitted = [...widths];
-  const count = widths.filter((width) => width !== undefined).length;
-  let excess = widths.reduce<number>((sum, width = 0) => sum + width, GAP.length * (count - 1)) -
-    columns;
+  let excess = lineWidth(widths) - columns;
   while (excess > 0) {
     const [widest] = fitted.flatMap((width, at) =>
       width !== undefined && width > least && !whole.includes(at) ? [{ at, width }] : []

@@ -1,4 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
+import fc from "fast-check";
+import stringWidth from "npm:fast-string-width@3.0.2";
 import {
   clipText,
   displayWidth,
@@ -21,6 +23,24 @@ Deno.test("truncating text keeps its colour codes", () => {
     ["abc", 0, ""],
   ];
   for (const [text, columns, shown] of table) assertEquals(clipText(text, columns), shown);
+});
+
+Deno.test("text in any script is measured as the library does, and cut between graphemes", () => {
+  const samples = [..."a1 é…я世ｱ한ำकि्ष😀👍🏽🇩🇪❤\u0301\u200d\ufe0f\u20e3\u1100\u1161\u0600"];
+  const texts = fc.string({ unit: fc.constantFrom(...samples), maxLength: 12 });
+  const agrees = (text: string, columns: number) => {
+    assertEquals(displayWidth(text), stringWidth(text));
+    const clipped = clipText(text, columns);
+    assert(stringWidth(clipped) <= columns, clipped);
+    if (stringWidth(text) <= columns) return assertEquals(clipped, text);
+    const next = new Intl.Segmenter().segment(text).containing(clipped.length - 1);
+    assertEquals(clipped, `${text.slice(0, next?.index)}…`);
+    assert(stringWidth(clipped) + stringWidth(next?.segment ?? "") > columns, clipped);
+  };
+  fc.assert(fc.property(texts, fc.integer({ min: 1, max: 12 }), agrees), {
+    seed: 1,
+    numRuns: 2_000,
+  });
 });
 
 Deno.test("a text is broken between words, and within one that is too long", () => {
