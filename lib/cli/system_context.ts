@@ -1,5 +1,5 @@
 import type { Ports } from "../base/core/mod.ts";
-import { EARLY_TIMERS, SystemClock, systemPorts } from "../base/io/mod.ts";
+import { EARLY_TIMERS, readFile, SystemClock, systemPorts } from "../base/io/mod.ts";
 import { type EarlySignals, onEndSignal } from "./process/mod.ts";
 import type { CommandContext } from "./context.ts";
 import {
@@ -35,6 +35,7 @@ export function systemContext(early?: EarlySignals): CommandContext {
   const err = new TextWriter(Deno.stderr, clock);
   const isTerminal = Deno.stdout.isTerminal();
   let ports: Ports | undefined;
+  let tls: ReturnType<typeof loadTls> | undefined;
   const secrets = new Map<string, string>();
   const takeSecret = (name: string) => {
     const value = readVariable(name);
@@ -71,7 +72,7 @@ export function systemContext(early?: EarlySignals): CommandContext {
     standardStreams,
     progress: (work) => new ProgressLine(progressTerminal(), performance, work),
     ports: () => ports ??= { ...systemPorts(clock), retainsModules: IS_BUNDLE },
-    securedPorts: async (relay) => (await import("../base/io/tls/mod.ts")).securedPorts(relay),
+    securedPorts: async (relay) => (await (tls ??= loadTls())).securedPorts(relay),
     connectEtcd: async () => {
       const { HttpEtcdClient } = await import("../base/io/etcd/mod.ts");
       return (access) => new HttpEtcdClient(access);
@@ -86,7 +87,7 @@ export function systemContext(early?: EarlySignals): CommandContext {
         : { obstacle: "the node needs --allow-env, --allow-read and --allow-write to store it" },
     makeDataFolder: async (folder, fill) => (await disk()).makeDataFolder(folder, fill),
     replaceFile: async (...args) => (await disk()).replaceFile(...args),
-    readFile: async (...args) => (await disk()).readFile(...args),
+    readFile,
     environment: (name) =>
       COLLECTOR_HEADERS.test(name) ? takeSecret(name) : secrets.get(name) ?? readVariable(name),
     takeSecret,
@@ -116,6 +117,15 @@ export function systemContext(early?: EarlySignals): CommandContext {
 /** Loaded lazily, because a node without a data directory never needs it. */
 function disk(): Promise<typeof import("../base/io/disk/mod.ts")> {
   return import("../base/io/disk/mod.ts");
+}
+
+/**
+ * The runtime's TLS library takes 50 ms to seed its random generator on first use. Generating a key
+ * has another thread do that while the modules load, which takes as long.
+ */
+async function loadTls(): Promise<typeof import("../base/io/tls/mod.ts")> {
+  const seeded = crypto.subtle.generateKey({ name: "ECDSA", namedCurve: "P-256" }, false, ["sign"]);
+  return (await Promise.all([import("../base/io/tls/mod.ts"), seeded]))[0];
 }
 
 /** `undefined` if there is no terminal or it reports no size. */

@@ -68,7 +68,7 @@ export async function deferStartupImports(folder: string): Promise<void> {
   // The bundler starts the code of each source file with its path.
   await editChunks(folder, "the imports of the CLI", (text) =>
     text.split(/^(?=\/\/ \S+\.[jt]s$)/m)
-      .map((code) => code.startsWith("// lib/cli/") ? defer(code) : code).join(""));
+      .map((code) => /^\/\/ (?:lib\/cli\/|main\.ts)/.test(code) ? defer(code) : code).join(""));
 }
 
 /** Puts the proxy's code into a bundle as a string: see `PROXY_CODE` in `proxy_entry.ts`. */
