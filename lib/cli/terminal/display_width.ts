@@ -1,16 +1,22 @@
 // `string-width` would add 30 ms of CPU to every start, and this package adds 1 ms.
 import stringWidth from "npm:fast-string-width@3.0.2";
+import { setNewest } from "../../base/core/mod.ts";
 
 // deno-lint-ignore no-control-regex
 const COLOUR = /(\x1b\[[\d;]*m)/;
 const ELLIPSIS = "…";
-const PLAIN = /^[\x20-\x7e]*$/;
+/** Text in which each character is one column. */
+const PLAIN = /^[\x20-\x7e…]*$/;
 /** In `widths`, a character that may form a grapheme with its neighbours, such as an accent. */
 const JOINS = -1;
+/** Entries of `pieceWidths`: more than the common syllables of a script. */
+const KEPT_PIECES = 8_192;
 
 /** The widths of the code points seen so far: the library and the segmenter are slow. */
 const widths = new Int8Array(0x110000).fill(1, 0x20, 0x7f);
 widths[ELLIPSIS.charCodeAt(0)] = 1;
+/** Likewise of syllables and emoji, which repeat. */
+const pieceWidths = new Map<string, number>();
 let segmenter: Intl.Segmenter | undefined;
 
 function graphemesOf(text: string): Intl.Segments {
@@ -30,8 +36,19 @@ function widthOfCode(code: number): number {
   return widths[code] as number;
 }
 
+function widthOfPiece(piece: string): number {
+  let width = pieceWidths.get(piece);
+  if (width === undefined) setNewest(pieceWidths, piece, width = measure(piece), KEPT_PIECES);
+  return width;
+}
+
 /** The most graphemes of a string without colour codes that fit: their length and their width. */
 function prefixWithin(text: string, columns: number): { length: number; width: number } {
+  const head = text.slice(0, Math.max(0, columns) + 1);
+  if (PLAIN.test(head)) {
+    const length = Math.max(0, Math.min(head.length, columns));
+    return { length, width: length };
+  }
   let length = 0;
   let width = 0;
   // A piece ends between two characters that join nothing, so most pieces are one character.
@@ -41,11 +58,11 @@ function prefixWithin(text: string, columns: number): { length: number; width: n
     const code = text.codePointAt(at);
     const own = code === undefined ? 0 : widthOfCode(code);
     if (code === undefined || (own !== JOINS && previous !== JOINS)) {
-      if (pieceWidth === JOINS) pieceWidth = measure(text.slice(length, at));
+      if (pieceWidth === JOINS) pieceWidth = widthOfPiece(text.slice(length, at));
       if (width + pieceWidth > columns) {
         if (at - length === 1) break;
         for (const { segment } of graphemesOf(text.slice(length, at))) {
-          const more = measure(segment);
+          const more = widthOfPiece(segment);
           if (width + more > columns) break;
           length += segment.length;
           width += more;
