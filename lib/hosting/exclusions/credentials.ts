@@ -6,7 +6,7 @@ import type { ProjectDisk } from "./project_disk.ts";
 
 const TOKEN = /muster-1-[0-9a-f]{64}-[vjac][0-9a-f]{10}-[0-9a-f]{40}/;
 /** How a token starts in UTF-8, and in the UTF-16 that PowerShell's `>` writes. */
-const TOKEN_STARTS = [Buffer.from("muster-1-"), Buffer.from("muster-1-", "utf16le")];
+const TOKEN_START = new RegExp(`muster-1-|${[..."muster-1-"].join("\0")}\0`);
 /** The start of an SQLite database, or of its write-ahead log. */
 const SQLITE = /^(?:SQLite format 3|7\x7f.[\x82\x83])/s;
 /** A node's database holds its private key, and on a voter the CA's. */
@@ -31,8 +31,7 @@ export class CredentialSearch {
     const bytes = Buffer.concat([this.#tail, piece]);
     this.#tail = bytes.subarray(-TOKEN_BYTES);
     if (this.#head.length === 0) this.#head = bytes.subarray(0, HEAD_BYTES);
-    this.#hasToken ||= TOKEN_STARTS.some((start) => bytes.includes(start)) &&
-      TOKEN.test(asciiIn(bytes));
+    this.#hasToken ||= TOKEN_START.test(bytes.toString("latin1")) && TOKEN.test(asciiIn(bytes));
     return this;
   }
 

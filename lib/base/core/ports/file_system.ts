@@ -40,9 +40,14 @@ export interface FileSystem {
   list(directory: string): Promise<string[]>;
   /**
    * A file's contents, in pieces that are each valid only until the next is asked for. It ends
-   * early once it has yielded more than `limit` bytes.
+   * early once it has yielded more than `limit` bytes. With `mayBlock`, a small file takes a fifth
+   * of the time.
    */
-  read(path: string, limit: number): AsyncIterable<Uint8Array>;
+  read(
+    path: string,
+    limit: number,
+    options?: { readonly mayBlock?: boolean },
+  ): AsyncIterable<Uint8Array>;
   /** A file's contents at once. It throws if they are longer than `limitBytes`. */
   readWhole(path: string, limitBytes: number): Uint8Array;
   /** Reads from `position` into a buffer, and returns the bytes read: 0 if the file is gone. */
@@ -63,6 +68,11 @@ export interface FileSystem {
   ): Promise<void>;
   /** Makes deferred files on a directory's file system durable. It may wait for others' too. */
   flush(directory: string): Promise<void>;
+  /**
+   * Starts a faster way to work on hundreds of small files at once. It resolves to `undefined`
+   * where there is none, or where no file can be deferred.
+   */
+  inBulk?(): Promise<BulkFiles | undefined>;
   /** Creates a directory that must not exist yet. */
   createDirectory(path: string, mode: number): Promise<void>;
   /** Creates a symbolic link. */
@@ -75,8 +85,11 @@ export interface FileSystem {
   rename(from: string, to: string): Promise<void>;
   /** Removes a file or a whole directory, if it exists. */
   remove(path: string): Promise<void>;
-  /** Makes a directory's creations, renames and deletions durable, or else a deferred file. */
-  syncDirectory(path: string): Promise<void>;
+  /**
+   * Makes a directory's creations, renames and deletions durable, or else a deferred file: with
+   * `isDeferred`, perhaps only at the next `flush`.
+   */
+  syncDirectory(path: string, options?: { readonly isDeferred?: boolean }): Promise<void>;
   /** The size and free space of a directory's disk, if they can be measured. */
   space?(directory: string): DiskSpace | undefined;
   /** The free bytes beyond those reserved for a node's database, if they can be measured. */
@@ -101,6 +114,24 @@ export interface FileSystem {
   forIsolation?(processes: Processes): FileSystem;
   /** Operations in a directory that isolated programs can write, but not replace. */
   confinedTo?(directory: string): ConfinedFiles;
+}
+
+/** Operations that hold each file whole in memory. Dispose of them only once all have ended. */
+export interface BulkFiles extends Pick<FileSystem, "rename">, Disposable {
+  /** Creates a new file, which is deferred. */
+  create(path: string, mode: number, contents: AsyncIterable<Uint8Array>): Promise<void>;
+  /** Likewise from another file. It fails unless one read of that gives the expected bytes. */
+  copy(path: string, mode: number, source: FileSource): Promise<void>;
+}
+
+/** A file, and what it should hold. */
+export interface FileSource {
+  /** Where it is. */
+  readonly path: string;
+  /** Its size in bytes. */
+  readonly size: number;
+  /** The hash of its contents, in hex. */
+  readonly sha256: string;
 }
 
 /** The operations on single entries of a directory. */

@@ -6,6 +6,7 @@ import { readWholeSync } from "../../whole_files/mod.ts";
 import { withReserve } from "./ballast.ts";
 import { forIsolation } from "./confined_files.ts";
 import { diskRoom, inodeRoom } from "./disk_space.ts";
+import { FileThread } from "./file_thread.ts";
 import { canFlush, flushFileSystem } from "./flush.ts";
 import { removeTree } from "./remove_tree.ts";
 
@@ -64,12 +65,6 @@ export const SYSTEM_FILES: FileSystem = {
   setMode,
   rename: (from, to) => Deno.rename(from, to),
   remove: removeTree,
-  async syncDirectory(path) {
-    // Windows cannot open directories as files, and does not need this.
-    if (IS_WINDOWS) return;
-    using directory = await Deno.open(path);
-    await directory.sync();
-  },
   space: diskSpace,
   room: diskRoom,
   inodeRoom,
@@ -97,11 +92,12 @@ export const SYSTEM_FILES: FileSystem = {
 };
 
 /** Where a whole file system cannot be flushed, no file is deferred. */
-function writer(): Pick<FileSystem, "create" | "flush"> {
-  let mayDefer: Promise<boolean> | undefined;
+function writer(): Pick<FileSystem, "create" | "syncDirectory" | "flush" | "inBulk"> {
+  let checked: Promise<boolean> | undefined;
+  const mayDefer = () => checked ??= canFlush();
   return {
     async create(path, mode, contents, options) {
-      const isDeferred = options?.isDeferred === true && await (mayDefer ??= canFlush());
+      const isDeferred = options?.isDeferred === true && await mayDefer();
       using file = await Deno.open(path, { write: true, createNew: true, mode });
       let unsynced = 0;
       for await (const piece of contents) {
@@ -113,23 +109,31 @@ function writer(): Pick<FileSystem, "create" | "flush"> {
       await undoUmask(path, mode);
       if (!isDeferred) await file.sync();
     },
-    async flush(directory) {
-      if (await mayDefer) await flushFileSystem(directory);
+    async syncDirectory(path, options) {
+      // Windows cannot open directories as files, and does not need this.
+      if (IS_WINDOWS || (options?.isDeferred === true && await mayDefer())) return;
+      using directory = await Deno.open(path);
+      await directory.sync();
     },
+    async flush(directory) {
+      if (await checked) await flushFileSystem(directory);
+    },
+    inBulk: async () => await mayDefer() ? await FileThread.start() : undefined,
   };
 }
 
 /** Reuses its buffers: they would outlive minor collections, and add up to tens of megabytes. */
 function pooledReader(): FileSystem["read"] {
   const pool: Uint8Array[] = [];
-  return async function* (path, limit) {
+  return async function* (path, limit, options) {
     using file = Deno.openSync(path);
     const whole = pool.pop() ?? new Uint8Array(READ_BYTES);
     try {
       for (let left = limit + 1; left > 0;) {
         const buffer = whole.subarray(0, left);
         // The last byte only checks for the end of the file.
-        const bytes = left === 1 ? file.readSync(buffer) : await file.read(buffer);
+        const mayBlock = left === 1 || options?.mayBlock === true;
+        const bytes = mayBlock ? file.readSync(buffer) : await file.read(buffer);
         if (bytes === null) return;
         left -= bytes;
         yield buffer.subarray(0, bytes);

@@ -33,6 +33,7 @@
  * | the `Store` implementation            | `sqlite_store.ts`, `sqlite_blobs.ts`, `sql.ts`       |
  * | reading and replacing files           | `file_access.ts`, `replaced_file.ts`                 |
  * | trees of files, for releases          | `file_system.ts`, `flush.ts`, `remove_tree.ts`       |
+ * | many small files at once              | `file_thread.ts`                                     |
  * | trees that isolated programs write    | `confined_files.ts`, `tree_snapshot.ts`              |
  * | detecting lost data                   | `held.ts`                                            |
  *

@@ -1,10 +1,13 @@
-import type { Clock, FileSystem } from "../../../base/core/mod.ts";
+import type { BulkFiles, Clock, FileSource, FileSystem } from "../../../base/core/mod.ts";
 import {
   BATCH_FROM_FILES,
+  BULK_FILES,
+  BULK_FROM_FILES,
   FILE_OVERHEAD_BYTES,
   FLUSH_BYTES,
   ROOM_CHECK_BYTES,
   SLOW_FLUSH_MS,
+  SMALL_FILE_BYTES,
 } from "./limits.ts";
 import { FileTasks } from "./pacing.ts";
 
@@ -24,6 +27,28 @@ export interface Disk {
   discard(path: string): Promise<void>;
 }
 
+/** A file to write. */
+export interface NewFile {
+  readonly path: string;
+  readonly mode: number;
+  /** The most bytes that it has. */
+  readonly size: number;
+  readonly contents: AsyncIterable<Uint8Array>;
+  /** A file with the same contents, which may be copied instead. */
+  readonly source?: FileSource;
+  /** Where it is moved to once it is durable. */
+  readonly name?: string;
+  /** Told if it fails, which may be before its contents are asked for. */
+  readonly onFailure?: (error: unknown) => void;
+}
+
+/** A file or directory that has been written since the last flush. */
+interface Written {
+  readonly path: string;
+  readonly name?: string | undefined;
+  readonly isDeferred: boolean;
+}
+
 /**
  * Writes files durably. Many are flushed in batches: a sync for each would keep the disk, which the
  * node's log needs too, busy for minutes.
@@ -32,9 +57,11 @@ export class FileWriter implements AsyncDisposable {
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #tasks: FileTasks;
+  readonly #bulk: Promise<BulkFiles | undefined> | undefined;
   #isBatching: boolean;
-  /** The files since the last flush, each with the name that it gets once it is durable. */
-  readonly #written: (readonly [path: string, name: string | undefined])[] = [];
+  readonly #written: Written[] = [];
+  /** The latest flush. The files for the next one are written meanwhile. */
+  #flushed: Promise<void> = Promise.resolve();
   #unflushedBytes = 0;
   #uncheckedBytes = 0;
 
@@ -44,32 +71,55 @@ export class FileWriter implements AsyncDisposable {
     this.#directory = directory;
     this.#tasks = new FileTasks(disk.clock);
     this.#isBatching = count >= BATCH_FROM_FILES;
+    this.#bulk = count >= BULK_FROM_FILES ? disk.files.inBulk?.() : undefined;
   }
 
-  /**
-   * Starts to write a file, once few others are in progress. It throws if one of them failed.
-   *
-   * @param options.name where the file is moved to once it is durable.
-   * @param options.onFailure told if it fails, which may be before its contents are asked for.
-   */
-  async add(
-    path: string,
-    mode: number,
-    contents: AsyncIterable<Uint8Array>,
-    { name, onFailure }: { name?: string; onFailure?: (error: unknown) => void } = {},
-  ): Promise<void> {
-    const { files } = this.#disk;
-    if (this.#unflushedBytes >= FLUSH_BYTES) await this.finish();
+  /** Starts to write a file, once few others are in progress. It throws if one of them failed. */
+  async add(file: NewFile): Promise<void> {
+    const { path, name } = file;
+    if (this.#unflushedBytes >= FLUSH_BYTES) {
+      await this.#flushed;
+      this.#flush().catch(() => {});
+    }
+    const isDeferred = this.#isBatching;
+    const bulk = isDeferred && file.size <= SMALL_FILE_BYTES ? await this.#bulk : undefined;
     await this.#tasks.add(async () => {
       try {
-        await files.create(path, mode, this.#counted(contents), { isDeferred: this.#isBatching });
-        this.#written.push([path, name]);
+        await (bulk ? this.#createInBulk(bulk, file) : this.#create(file, isDeferred));
+        this.#written.push({ path, name, isDeferred });
       } catch (error) {
-        onFailure?.(error);
-        await files.remove(path);
+        file.onFailure?.(error);
+        await this.#disk.files.remove(path);
         throw error;
       }
+    }, bulk && BULK_FILES);
+  }
+
+  #create({ path, mode, contents }: NewFile, isDeferred: boolean): Promise<void> {
+    return this.#disk.files.create(path, mode, this.#counted(contents), { isDeferred });
+  }
+
+  #createInBulk(bulk: BulkFiles, file: NewFile): Promise<void> {
+    const { path, mode, size, source, contents } = file;
+    this.#count(FILE_OVERHEAD_BYTES + size);
+    if (source === undefined) return bulk.create(path, mode, contents);
+    // Reading `contents` tells a lost or corrupt source from other faults, and deals with it.
+    return bulk.copy(path, mode, source).catch((error) => {
+      if (this.#disk.files.info(path) !== undefined) throw error;
+      return this.#create(file, true);
     });
+  }
+
+  /** Has `finish` make these directories durable too, with the files so far in them. */
+  async addDirectories(paths: Iterable<string>): Promise<void> {
+    await this.settle();
+    const isDeferred = this.#isBatching;
+    for (const path of paths) {
+      await this.#tasks.add(async () => {
+        await this.#disk.files.syncDirectory(path, { isDeferred });
+        this.#written.push({ path, isDeferred });
+      });
+    }
   }
 
   /** Passes bytes on while they fit on the disk, which other programs may be filling too. */
@@ -99,21 +149,31 @@ export class FileWriter implements AsyncDisposable {
     await this.#flush();
   }
 
-  async #flush(): Promise<void> {
-    const { files } = this.#disk;
+  /** Once one has failed, all later ones do: the error may have been about their files. */
+  #flush(): Promise<void> {
     const written = this.#written.splice(0);
     this.#unflushedBytes = 0;
-    try {
-      if (this.#isBatching && written.length > 0 && !await this.#flushInTime()) {
-        this.#isBatching = false;
-        for (const [path] of written) await this.#tasks.add(() => files.syncDirectory(path));
-        await this.settle();
-      }
-      for (const [path, name] of written) if (name !== undefined) await files.rename(path, name);
-    } catch (error) {
-      for (const [path] of written) await files.remove(path);
+    return this.#flushed = this.#flushed.then(() => this.#commit(written)).catch(async (error) => {
+      for (const { path } of written) await this.#disk.files.remove(path);
       throw error;
+    });
+  }
+
+  async #commit(written: readonly Written[]): Promise<void> {
+    const { files, clock } = this.#disk;
+    await using tasks = new FileTasks(clock);
+    const deferred = written.filter(({ isDeferred }) => isDeferred);
+    if (this.#isBatching && deferred.length > 0) this.#isBatching = await this.#flushInTime();
+    if (!this.#isBatching) {
+      for (const { path } of deferred) await tasks.add(() => files.syncDirectory(path));
+      await tasks.finish();
     }
+    const bulk = await this.#bulk;
+    for (const { path, name } of written) {
+      if (name === undefined) continue;
+      await tasks.add(() => (bulk ?? files).rename(path, name), bulk && BULK_FILES);
+    }
+    await tasks.finish();
   }
 
   /** A flush waits for other programs' writes too, possibly until the sender has given up. */
@@ -129,5 +189,6 @@ export class FileWriter implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#tasks[Symbol.asyncDispose]();
     await this.#flush().catch(() => {});
+    (await this.#bulk)?.[Symbol.dispose]();
   }
 }

@@ -28,10 +28,16 @@ export const WANTED_OBJECTS = 768;
 export const CHUNK_FILE_BYTES = 43_008;
 /** Files that are read or written at once, so that their waits for the disk overlap. */
 export const PARALLEL_FILES = 8;
+/** Bytes up to which a file is read or written at once, and not in pieces: one read's buffer. */
+export const SMALL_FILE_BYTES = 65_536;
+/** Files from which small ones are written in bulk: starting that takes as long as 150 files. */
+export const BULK_FROM_FILES = 256;
+/** Small files in progress in bulk: a few batches, and at most 8 MiB. */
+export const BULK_FILES = 128;
 /** Files from which a whole file system is flushed: that is then cheaper than a sync for each. */
 export const BATCH_FROM_FILES = 32;
-/** Bytes between two such flushes: a sync of the node's log may have to wait for as many. */
-export const FLUSH_BYTES = 2_097_152;
+/** Bytes between two such flushes: each starts a process, but the node's log may wait for them. */
+export const FLUSH_BYTES = 8_388_608;
 /** Milliseconds after which a flush is given up for a sync of each file: senders wait for 20 s. */
 export const SLOW_FLUSH_MS = 5_000;
 /** Bytes that a file system takes for a file besides its contents, as an estimate. */
@@ -57,7 +63,7 @@ export const UNCLAIMED_MARK_BYTES = 32;
 /** Bytes, with overhead, from which a release gets a spare copy: less is copied in about 0.1 s. */
 export const SPARE_FROM_BYTES = 2_097_152;
 /** Milliseconds until the spare copy is begun, so that the release's programs start first. */
-export const SPARE_AFTER_MS = 5_000;
+export const SPARE_AFTER_MS = 500;
 /** Milliseconds after which a long task pauses: a key write waits for it at each of its hops. */
 export const TURN_MS = 5;
 /** Milliseconds of the same in the command line, which has only Ctrl-C to attend to. */

@@ -246,10 +246,9 @@ export class ObjectStore {
         // Objects share the stream, so each must have been read before the next is begun.
         const { promise, resolve, reject: onFailure } = Promise.withResolvers<void>();
         const path = this.#disk.temporary();
-        await Promise.all([
-          writer.add(path, 0o600, counted(each, resolve), { name, onFailure }),
-          promise,
-        ]);
+        const contents = counted(each, resolve);
+        const file = { path, mode: 0o600, size: each.wanted[1], contents, name, onFailure };
+        await Promise.all([writer.add(file), promise]);
       }
     }
     await writer.finish();

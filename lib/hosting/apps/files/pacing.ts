@@ -30,10 +30,10 @@ export class FileTasks implements AsyncDisposable {
     this.#pace = pacer(clock, turnMs);
   }
 
-  /** Starts a task once there is room. It throws if an earlier one has failed. */
-  async add(task: () => Promise<void>): Promise<void> {
+  /** Starts a task once fewer than `limit` run. It throws if an earlier one has failed. */
+  async add(task: () => Promise<void>, limit: number = PARALLEL_FILES): Promise<void> {
     await this.#pace();
-    if (this.#running.size >= PARALLEL_FILES) {
+    while (this.#running.size >= limit) {
       await new Promise<void>((resolve) => this.#onFree = resolve);
     }
     if (this.#failure !== undefined) throw this.#failure.error;

@@ -24,7 +24,7 @@ import {
   isDataDirectory,
   loadPatterns,
 } from "../../exclusions/mod.ts";
-import { NOTED_PATHS, PACK_TURN_MS } from "./limits.ts";
+import { NOTED_PATHS, PACK_TURN_MS, SMALL_FILE_BYTES } from "./limits.ts";
 import {
   checkSize,
   encodeManifest,
@@ -131,7 +131,8 @@ export async function pack(options: PackOptions): Promise<Packed> {
   let [doneBytes, isCached] = [0, true];
   const contentsOf = async function* (path: string, size: number) {
     try {
-      yield* files.read(`${directory}/${path}`, size);
+      // A command has nothing else to do meanwhile, but large files are read side by side.
+      yield* files.read(`${directory}/${path}`, size, { mayBlock: size <= SMALL_FILE_BYTES });
     } catch (error) {
       throw unreadable(path, error);
     }

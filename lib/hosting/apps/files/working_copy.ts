@@ -2,7 +2,7 @@ import { type Disk, FileWriter } from "./file_writer.ts";
 import { FILE_OVERHEAD_BYTES } from "./limits.ts";
 import type { Entry } from "./manifest.ts";
 import type { ObjectStore } from "./object_store.ts";
-import { FileTasks, pacer } from "./pacing.ts";
+import { pacer } from "./pacing.ts";
 
 /**
  * A directory that is filled from the store, to become a release's.
@@ -58,21 +58,22 @@ export class WorkingCopy {
     const { kept, count } = await this.#removeOthers(new Set(pages), added);
     this.#pages = new Map();
     await using writer = new FileWriter(this.#disk, this.path, count);
+    // The end of a page is awaited only after the next has begun, so that the disk never idles.
+    let previous: Promise<unknown> | undefined;
     for (const page of pages) {
-      if (isPaused()) return await writer.finish();
-      if (!before.has(page)) {
-        for (const entry of await this.#store.entriesOf(page)) {
-          if (!kept.has(entry[0])) await this.#create(entry, writer);
-          else if (entry[1] === "directory") await files.setMode(this.#pathOf(entry), entry[2]);
-        }
-        await writer.settle();
+      if (isPaused()) break;
+      for (const entry of before.has(page) ? [] : await this.#store.entriesOf(page)) {
+        if (!kept.has(entry[0])) await this.#create(entry, writer);
+        else if (entry[1] === "directory") await files.setMode(this.#pathOf(entry), entry[2]);
       }
-      this.#pages.set(page, before.get(page) ?? clock.wallTime() + 1);
+      await previous;
+      previous = writer.settle()
+        .then(() => this.#pages.set(page, before.get(page) ?? clock.wallTime() + 1));
+      previous.catch(() => {});
     }
+    await previous;
+    await writer.addDirectories(this.#unsynced);
     await writer.finish();
-    await using tasks = new FileTasks(clock);
-    for (const directory of this.#unsynced) await tasks.add(() => files.syncDirectory(directory));
-    await tasks.finish();
     this.#unsynced.clear();
   }
 
@@ -121,7 +122,8 @@ export class WorkingCopy {
     if (entry[1] === "directory") return await files.createDirectory(path, entry[2]);
     if (entry[1] === "link") return await files.createLink(path, entry[2]);
     const [name, , mode, size, hash] = entry;
-    await writer.add(path, mode, this.#store.read([hash, size], name));
+    const source = { path: this.#store.pathOf([hash, size]), size, sha256: hash };
+    await writer.add({ path, mode, size, source, contents: this.#store.read([hash, size], name) });
   }
 
   #changing(entry: Entry): string {

@@ -1,6 +1,8 @@
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import {
+  BULK_FROM_FILES,
   COLLECT_MS,
+  FLUSH_BYTES,
   KEEPALIVE_MS,
   SLOW_FLUSH_MS,
   SPARE_AFTER_MS,
@@ -455,6 +457,81 @@ Deno.test("many files are flushed together, and nothing counts on one before tha
   assert(syncs < 20, `${syncs} syncs`);
 });
 
+/** Writes enough files for bulk, over several flushes, with modes that a umask would change. */
+function writeMany(lab: Lab): void {
+  for (let at = 0; at < BULK_FROM_FILES + 44; at++) {
+    const size = [0, 1, 4, 40][at % 4]! * FLUSH_BYTES / 8_192;
+    lab.write(`${at % 7}/é ${at}`, `file ${at}`.padEnd(at % 50 === 1 ? 2_000_000 : size), 0o777);
+  }
+  lab.write("empty", "", 0o400);
+}
+
+Deno.test({
+  name: "files that are written in bulk are durable, verified, and share no inode",
+  ignore: Deno.build.os !== "linux",
+  async fn() {
+    await using lab = new Lab();
+    const deferred = new Set<string>();
+    const calls = { create: 0, copy: 0 };
+    const defer = (path: string) => void deferred.add(path);
+    const checkDurable = (from: string) =>
+      assertEquals([...deferred].filter((path) => `${path}/`.startsWith(`${from}/`)), []);
+    const files: FileSystem = {
+      ...SYSTEM_FILES,
+      async create(path, mode, contents, options) {
+        await SYSTEM_FILES.create(path, mode, contents, options);
+        if (options?.isDeferred) defer(path);
+      },
+      createDirectory: (path, mode) =>
+        SYSTEM_FILES.createDirectory(path, mode).then(() => defer(path)),
+      async syncDirectory(path, options) {
+        await (options?.isDeferred ? defer(path) : deferred.delete(path));
+      },
+      async flush() {
+        const flushed = [...deferred];
+        await new Promise((resolve) => setTimeout(resolve));
+        for (const path of flushed) deferred.delete(path);
+      },
+      rename: (from, to) => (checkDurable(from), SYSTEM_FILES.rename(from, to)),
+      async inBulk() {
+        const bulk = (await SYSTEM_FILES.inBulk?.())!;
+        return {
+          create: (...args) => (calls.create++, bulk.create(...args).then(() => defer(args[0]))),
+          copy: (...args) => (calls.copy++, bulk.copy(...args).then(() => defer(args[0]))),
+          rename: (from, to) => (checkDurable(from), bulk.rename(from, to)),
+          [Symbol.dispose]: () => bulk[Symbol.dispose](),
+        };
+      },
+    };
+    const ada = await lab.start("ada", files);
+    writeMany(lab);
+    const packed = await lab.pack();
+    await lab.upload("ada", packed);
+    const one = await ada.materialize(release(1, packed));
+    assertEquals(treeOf(one), treeOf(`${lab.top}/app`));
+    assertEquals([calls, lab.links("ada", "file 0")], [{ create: 295, copy: 295 }, 1]);
+
+    Deno.writeTextFileSync(lab.objectPath("ada", "file 0"), "file 1");
+    await assertRejects(() => ada.materialize(release(2, packed)), ClusterError, "was corrupted");
+    assertEquals(await ada.holds("shop", packed.files), false);
+    assertEquals(await lab.upload("ada", packed), "file 0".length);
+    assertEquals(treeOf(await ada.materialize(release(2, packed))), treeOf(one));
+  },
+});
+
+Deno.test("a failed flush also condemns the files that were written meanwhile", async () => {
+  await using lab = new Lab();
+  const failures = [Object.assign(new Error("Input/output error"), { code: "EIO" })];
+  const flush = () => failures.length > 0 ? Promise.reject(failures.pop()) : Promise.resolve();
+  const ada = await lab.start("ada", { ...SYSTEM_FILES, flush });
+  writeMany(lab);
+  const packed = await lab.pack();
+  await assertRejects(() => lab.upload("ada", packed), ClusterError, "cannot store");
+  assertEquals(await ada.holds("shop", packed.files), false);
+  assertEquals(namesIn(`${lab.top}/ada/apps/.tmp`), []);
+  assertEquals(await lab.upload("ada", packed), packed.files.bytes);
+});
+
 Deno.test("a flush that waits for other programs' writes gives way to a sync of each file", async () => {
   await using lab = new Lab();
   const deferred = new Set<string>();
@@ -480,7 +557,7 @@ Deno.test("a flush that waits for other programs' writes gives way to a sync of 
     },
   };
   const ada = await lab.start("ada", files);
-  for (let at = 10; at < 44; at++) lab.write(`${at}`, new Uint8Array(100_000).fill(at));
+  for (let at = 10; at < 44; at++) lab.write(`${at}`, new Uint8Array(FLUSH_BYTES / 16).fill(at));
   const packed = await lab.pack();
   await lab.upload("ada", packed);
   assertEquals([await ada.holds("shop", packed.files), flushes, deferred.size], [true, 1, 0]);
