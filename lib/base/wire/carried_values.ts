@@ -13,6 +13,7 @@ import { decodePayload, type Mode, textOfPayload, WireError } from "./frame_deco
 import { OPENING_BRACE, OPENING_BRACKET } from "./json_text.ts";
 import { BATCH_MESSAGES, SMALL_FIELDS_BYTES, TYPE_CHARACTERS } from "./limits.ts";
 import { isCostlyJson, parseMessages, PiecewiseMessages } from "./message_parser.ts";
+import { respelledJson } from "./respelled_json.ts";
 
 const NEWLINE = 0x0a;
 const LEADING_TYPE = /^\{"type":"([\w-]+)"/;
@@ -32,9 +33,9 @@ interface Cut {
 /**
  * Parses a frame, and leaves its large values as `EncodedJson` where the receiver asks for that.
  *
- * Only a frame that is canonical as a whole has values cut out. It has one reading, without
- * repeated keys or other spellings of a key, so a value cannot pass for part of its envelope. Any
- * other frame is parsed by `parseMessages`, which also words all errors.
+ * Only a frame that is canonical as a whole, or becomes so in `respelledJson`, has values cut out.
+ * It has one reading, without repeated keys or other spellings of a key, so a value cannot pass for
+ * part of its envelope. Any other frame is parsed by `parseMessages`, which also words all errors.
  *
  * It yields between steps of a few milliseconds. `payload` must not change until it returns.
  */
@@ -47,7 +48,7 @@ export function* parseCarrying(
 ): Generator<void, Message | Message[]> {
   const bytes = payload.at(-1) === NEWLINE ? payload.subarray(0, -1) : payload;
   try {
-    const parsed = yield* parseAroundCuts(bytes, carrier, mayBatch);
+    const parsed = yield* parseAroundCuts(bytes, carrier, mayBatch, checksNumbers);
     if (parsed !== undefined) return parsed;
   } catch (error) {
     // Its message would quote the envelope instead of the frame.
@@ -63,7 +64,7 @@ export function* parseCarrying(
 export function carriedLine(line: string, carrier: Carrier): Message | undefined {
   if (line.length <= CARRIED_BYTES || !line.startsWith("{")) return undefined;
   try {
-    const steps = parseAroundCuts(ENCODER.encode(line), carrier, false);
+    const steps = parseAroundCuts(ENCODER.encode(line), carrier, false, false);
     let step = steps.next();
     while (!step.done) step = steps.next();
     return step.value as Message | undefined;
@@ -89,27 +90,41 @@ function* parseText(
 }
 
 function* parseAroundCuts(
-  bytes: Uint8Array,
+  given: Uint8Array,
   carrier: Carrier,
   mayBatch: boolean,
+  checksNumbers: boolean,
 ): Generator<void, Parsed | undefined> {
-  const prefix = PREFIX.decode(bytes.subarray(0, TYPE_CHARACTERS));
+  const prefix = PREFIX.decode(given.subarray(0, TYPE_CHARACTERS));
   const type = LEADING_TYPE.exec(prefix)?.[1];
   if (type !== undefined && !carrier.carries(type)) return undefined;
-  const isBatch = bytes[0] === OPENING_BRACKET;
-  const scan = new CanonicalScan(bytes);
-  const root = scan.scan(isBatch ? MESSAGE_DEPTH + 1 : MESSAGE_DEPTH);
-  if (root === undefined) return undefined;
+  const isBatch = given[0] === OPENING_BRACKET;
+  const levels = isBatch ? MESSAGE_DEPTH + 1 : MESSAGE_DEPTH;
+  const canonical = scanned(given, levels) ?? scanned(respelledJson(given), levels);
+  if (canonical === undefined) return undefined;
+  const { bytes, scan, root } = canonical;
   const cuts: Cut[] = [];
   for (const message of isBatch ? root.children.slice(0, BATCH_MESSAGES) : [root]) {
     const paths = pathsOf(bytes, message, carrier);
     findCuts(bytes, { value: message, steps: isBatch ? [message.place] : [] }, "", paths, cuts);
   }
-  if (cuts.length === 0 || !(yield* scan.checkNumbers())) return undefined;
+  // Even without cuts, the scan saves a second search for inexact numbers.
+  if (cuts.length === 0 && !checksNumbers) return undefined;
+  if (!(yield* scan.checkNumbers())) return undefined;
   const envelope = textWithout(bytes, root, cuts.map(({ value }) => value));
   const parsed = yield* parseText(envelope, mayBatch, false);
   for (const cut of cuts) insert(bytes, cut, parsed);
   return parsed;
+}
+
+function scanned(
+  bytes: Uint8Array | undefined,
+  levels: number,
+): { bytes: Uint8Array; scan: CanonicalScan; root: LargeValue } | undefined {
+  if (bytes === undefined) return undefined;
+  const scan = new CanonicalScan(bytes);
+  const root = scan.scan(levels);
+  return root && { bytes, scan, root };
 }
 
 /** Asks the receiver, showing it the message's small fields. */

@@ -8,7 +8,8 @@
  * the specification. Only `error_message.ts` encodes errors, so that they always fit a frame.
  *
  * `carried_values.ts` leaves large values unparsed, as `EncodedJson`, where their receiver asks for
- * that. The encoder writes them as they are.
+ * that. The encoder writes them as they are. `respelled_json.ts` lets the frames of other
+ * languages qualify.
  *
  * @module
  */

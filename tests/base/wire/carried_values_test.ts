@@ -8,6 +8,7 @@ import {
   EncodedJson,
   encodedSize,
   encodeJson,
+  inexactNumberIn,
   type Json,
   jsonFault,
   type Message,
@@ -19,6 +20,7 @@ import {
 import { ReadScheduler } from "../../../lib/base/io/read_scheduler.ts";
 import { TimedParser } from "../../../lib/base/io/timed_parser.ts";
 import { FrameDecoder, FrameEncoder, type Mode } from "../../../lib/base/wire/mod.ts";
+import { respelledJson } from "../../../lib/base/wire/respelled_json.ts";
 import { jsonBytes, jsonEquals } from "../../../lib/cluster/state/store/mod.ts";
 import { anyCodePoint } from "../../support/any_code_point.ts";
 import { frame, join, takeAll } from "../../support/feed.ts";
@@ -32,6 +34,7 @@ const CARRIER: Carrier = {
 const TOKENS = [
   ...'"\\,:[]{}0159.-+eE \n\u0000\u007fé/u',
   ...["\\u0041", "\\u001f", "\\u001F", "\\u000a", "\\ud800", "\ud800", "null", "000000", "e+21"],
+  ...[".0", ", ", ": ", "\\u00e9", "\\ud83d\\ude00", '"\\u005f_proto__":1,'],
   ...['"a":1,', '"1":1,', '"__proto__":1,', '"type":"x",', '"body":1,', '"b\\u006fdy":1,'],
 ];
 const KEYS = ["a", "b", "0", "1", "01", "10", "4294967294", "4294967295", "\n", "\t", '"', ""];
@@ -97,6 +100,41 @@ Deno.test("exactly the canonical texts are carried, with their size and depth", 
     assertEquals(nestingFault(value, carried.depth - 1), "too-deep");
   });
   fc.assert(property, { seed: 131, numRuns: 5_000 });
+});
+
+Deno.test("respelling changes neither a value nor whether it is valid", () => {
+  const parts = [
+    ...[
+      '"',
+      "\\",
+      "\\u",
+      "\\u00",
+      "\\u0030",
+      "\\u00E9",
+      "\\u6771",
+      "\\ud83d",
+      "\\ude00",
+      "\\u0022",
+    ],
+    ...["\\u005c", "\\u000a", "\\u00g0", "0", "1", ".0", "e", "-", ",", ", ", ": ", " ", "[", "]"],
+    "12345678901234567",
+  ];
+  const anyParts = fc.array(fc.constantFrom(...parts), { maxLength: 5 });
+  const property = fc.property(anyParts, fc.constantFrom("", '"', "1"), (inner, around) => {
+    const text = `[${around}${inner.join("")}${around === "1" ? ".0" : around}]`;
+    const respelled = new TextDecoder().decode(respelledJson(TEXT.encode(text)));
+    if (respelled === "") return;
+    assertEquals(tryParseJson(respelled), tryParseJson(text));
+    if (tryParseJson(text)) assertEquals(inexactNumberIn(respelled), inexactNumberIn(text));
+  });
+  const examples: [string[], '"'][] = [[["\\u00", "\\u0030", "0"], '"']];
+  fc.assert(property, { seed: 131, numRuns: 20_000, examples });
+});
+
+Deno.test("what Python and Go write is carried as JavaScript would write it", () => {
+  const body = `[${PAD}, {"a": -12.0, "\\u003c": "1.0, \\u00e9\\u2028\\ud83d\\ude00\\\\u0041"}]`;
+  const { result } = read(frame(`{"type": "call", "timeoutMs": 5000.0, "body": ${body}}`), CARRIER);
+  assertEquals(((result as Message)["body"] as EncodedJson).text, JSON.stringify(JSON.parse(body)));
 });
 
 Deno.test("a repeated key among many, and invalid UTF-8, are not carried", () => {
