@@ -226,6 +226,10 @@ export class TcpLink implements Link {
     this.#parser.checksNumbers = false;
   }
 
+  parseAtOnce(): void {
+    this.#parser.parsesAtOnce = true;
+  }
+
   #close(failure: LinkFailure): void {
     if (this.#state !== "open") return;
     this.#state = "closing";

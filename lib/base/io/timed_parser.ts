@@ -3,6 +3,7 @@ import {
   type FrameDecoder,
   isCostlyJson,
   parseCarrying,
+  parseFromNode,
   parseMessages,
   PiecewiseMessages,
   textOfPayload,
@@ -26,6 +27,8 @@ export class TimedParser {
   characters = 0;
   /** Whether messages with numbers that a double cannot hold are refused. */
   checksNumbers = true;
+  /** See `Link.parseAtOnce`. */
+  parsesAtOnce = false;
 
   constructor(scheduler: ReadScheduler) {
     this.#scheduler = scheduler;
@@ -54,6 +57,7 @@ export class TimedParser {
     const text = textOfPayload(payload, mode);
     this.characters = text.length;
     const isLong = text.length >= TIMED_CHARACTERS;
+    if (isLong && this.parsesAtOnce) return parseFromNode(text, mayBatch);
     if (!isLong && ++this.#frames % FRAMES_A_LOOK !== 0) {
       return parseMessages(text, mayBatch, this.checksNumbers);
     }

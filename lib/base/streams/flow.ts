@@ -1,4 +1,5 @@
 import {
+  CARRIED_BYTES,
   ClusterError,
   EncodedJson,
   encodeJson,
@@ -17,11 +18,11 @@ const SCRATCH = new Uint8Array(CHUNK_BYTES);
 
 /** One value of a stream. */
 export interface Chunk {
-  /** The value. */
+  /** The value, or its `EncodedJson`. */
   readonly body: Json;
   /** The credit that it costs. */
   readonly bytes: number;
-  /** Its JSON, if `body` still belongs to the program that sent it. */
+  /** Its JSON. Always present if `body` still belongs to the program that sent it. */
   readonly text: string | undefined;
 }
 
@@ -70,6 +71,9 @@ function encode(value: unknown): string {
 export function detached(chunk: Chunk): Chunk {
   const { body, bytes, text } = chunk;
   if (text === undefined) return chunk;
+  if (bytes >= CARRIED_BYTES && typeof body !== "string") {
+    return { body: new EncodedJson(text, bytes) as unknown as Json, bytes, text };
+  }
   return { body: typeof body === "string" ? body : JSON.parse(text), bytes, text: undefined };
 }
 

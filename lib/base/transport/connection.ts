@@ -96,6 +96,7 @@ export class Connection implements LinkHandler {
     this.#handler = handler;
     this.carrier = handler.carrierOf?.(this);
     if (peer.role === "member" || peer.isDialled === true) link.trustNumbers?.();
+    if (peer.role === "client" && peer.isDialled === true) link.parseAtOnce?.();
     link.attach(this);
   }
 

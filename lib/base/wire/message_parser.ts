@@ -5,6 +5,7 @@ import {
   type Message,
   MESSAGE_DEPTH,
   nestingFault,
+  tryParseJson,
 } from "../core/mod.ts";
 import { BATCH_MESSAGES, TYPE_CHARACTERS } from "./limits.ts";
 import { WireError } from "./frame_decoder.ts";
@@ -32,6 +33,17 @@ export function parseMessages(
   let step = steps.next();
   while (!step.done) step = steps.next();
   return step.value;
+}
+
+/**
+ * Like `parseMessages` for a frame that a node wrote, but checks the value instead of its text. That
+ * is faster for a valid frame, and slower for one that is far too deep.
+ */
+export function parseFromNode(text: string, mayBatch: boolean): Message | Message[] {
+  const value = tryParseJson(text);
+  const isValid = value !== undefined &&
+    nestingFault(value, levelsOf(text, mayBatch)) === undefined;
+  return isValid ? checkMessages(value, text, mayBatch) : parseMessages(text, mayBatch, false);
 }
 
 /** An incremental `parseMessages`, for frames that are slow to parse. */

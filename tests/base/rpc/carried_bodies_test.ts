@@ -51,7 +51,7 @@ Deno.test("large bodies", async (test) => {
   near.handle("local", see);
   near.handle("narrow", see, { concurrency: 1 });
   near.handle("checked", see, { schema: { required: ["region"] }, cache: { ttlMs: 1 } });
-  const isKnown = () => far.members().some(({ services }) => services.includes("checked"));
+  const isKnown = () => far.members.some(({ services }) => services.includes("checked"));
   await eventually("the services are known", isKnown, [far]);
 
   await test.step("pass through nodes unparsed", async () => {

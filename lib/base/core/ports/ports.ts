@@ -153,6 +153,11 @@ export interface Link {
   resume(): void;
   /** Skips the check for inexact numbers: the other end is a node, which only writes doubles. */
   trustNumbers?(): void;
+  /**
+   * Parses long frames in one step, without a time budget. A node needs that budget to be fair to
+   * its other links, but a client only reads what it has asked for.
+   */
+  parseAtOnce?(): void;
   /** Sends what is queued, then closes gracefully; `closed` follows with kind `local`. */
   close(reason?: string): void;
   /** Closes at once and drops what is queued; absent where `close` never waits for the peer. */

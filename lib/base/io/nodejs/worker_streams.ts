@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import process from "node:process";
-import { ClusterError, FRAME_BYTES, type Message } from "../../core/mod.ts";
+import { ClusterError, encodeJson, FRAME_BYTES, type Message } from "../../core/mod.ts";
 import { IS_DENO } from "../runtime.ts";
 
 /** Milliseconds that a worker gets to clean up once its input has ended. */
@@ -36,7 +36,7 @@ export class WorkerStreams {
    * @throws {ClusterError} `TOO_LARGE`.
    */
   send(message: Message): void {
-    const line = JSON.stringify(message);
+    const line = encodeJson(message);
     const bytes = Buffer.byteLength(line);
     if (bytes > FRAME_BYTES) {
       throw new ClusterError(
@@ -54,7 +54,8 @@ export class WorkerStreams {
     await new Promise((resolve, reject) => {
       process.stdin.setEncoding("utf8").on("end", resolve).on("error", reject);
       process.stdin.on("data", (text: string) => {
-        const lines = (rest + text).split("\n");
+        const lines = text.split("\n");
+        lines[0] = rest + lines[0];
         rest = lines.pop() ?? "";
         for (const line of lines) if (line !== "") receive(JSON.parse(line));
       });
