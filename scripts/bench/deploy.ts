@@ -115,6 +115,7 @@ async function measureCluster(
   await timed("sync", ["--file-system", top]);
   await rollOut("empty");
   const first = await underWrites(members, () => rollOut("bench"));
+  console.error(`deploy: the first took ${first.firstMs.toFixed(0)} ms`);
   const samples: Redeploys[] = [];
   while (samples.length < rounds) {
     console.error(`deploy: round ${samples.length + 1} of ${rounds}`);
@@ -134,6 +135,7 @@ async function measureCluster(
     const rsyncs = { rsyncUnchangedMs, rsyncChangedMs };
     samples.push({ emptyMs, unchangedMs, changedMs, changedBytes, backToBackMs, ...rsyncs });
   }
+  console.error("deploy: removing the files");
   return { ...first, rsyncFirstMs, ...medianSample(samples) };
 }
 
