@@ -1040,7 +1040,9 @@ func (o WorkOptions) withDefaults() WorkOptions {
 }
 
 // isolate runs a program's function, and returns a panic or runtime.Goexit in it as an error.
-func isolate(run func() error) error {
+func isolate(run func() error) error { return <-startIsolated(run) }
+
+func startIsolated(run func() error) <-chan error {
 	outcome := make(chan error, 1)
 	go func() {
 		returned := false
@@ -1052,7 +1054,7 @@ func isolate(run func() error) error {
 		outcome <- run()
 		returned = true
 	}()
-	return <-outcome
+	return outcome
 }
 
 // callBack runs a callback, which must not end the heartbeats or leave a job unsettled.
@@ -1729,6 +1731,8 @@ func (j *Job) run(handler JobHandler, workflow *stepPage) error {
 				err = ending.failure
 			}
 		}
+	case err == nil && result == nil:
+		err = j.conclude("done", Fields{"result": encoded("null")})
 	case err == nil:
 		// Encoding the result runs the program's own methods.
 		err = isolate(func() error { return j.conclude("done", Fields{"result": j.sendable("job", result)}) })
@@ -1992,8 +1996,7 @@ func (r *jobRun) parallel(branches []func() error) (first error) {
 // supervise calls handler, and returns when that has ended or the run has ended without it. In the
 // second case it calls cancel, which ends the handler's context.
 func (r *jobRun) supervise(handler func() error, cancel func()) error {
-	outcome := make(chan error, 1)
-	go func() { outcome <- isolate(handler) }()
+	outcome := startIsolated(handler)
 	select {
 	case err := <-outcome:
 		r.update(func() { r.handlerEnded = true })

@@ -162,7 +162,9 @@ func (o WorkOptions) withDefaults() WorkOptions {
 }
 
 // isolate runs a program's function, and returns a panic or runtime.Goexit in it as an error.
-func isolate(run func() error) error {
+func isolate(run func() error) error { return <-startIsolated(run) }
+
+func startIsolated(run func() error) <-chan error {
 	outcome := make(chan error, 1)
 	go func() {
 		returned := false
@@ -174,7 +176,7 @@ func isolate(run func() error) error {
 		outcome <- run()
 		returned = true
 	}()
-	return <-outcome
+	return outcome
 }
 
 // callBack runs a callback, which must not end the heartbeats or leave a job unsettled.

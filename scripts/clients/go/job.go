@@ -144,6 +144,8 @@ func (j *Job) run(handler JobHandler, workflow *stepPage) error {
 				err = ending.failure
 			}
 		}
+	case err == nil && result == nil:
+		err = j.conclude("done", Fields{"result": encoded("null")})
 	case err == nil:
 		// Encoding the result runs the program's own methods.
 		err = isolate(func() error { return j.conclude("done", Fields{"result": j.sendable("job", result)}) })

@@ -172,8 +172,7 @@ func (r *jobRun) parallel(branches []func() error) (first error) {
 // supervise calls handler, and returns when that has ended or the run has ended without it. In the
 // second case it calls cancel, which ends the handler's context.
 func (r *jobRun) supervise(handler func() error, cancel func()) error {
-	outcome := make(chan error, 1)
-	go func() { outcome <- isolate(handler) }()
+	outcome := startIsolated(handler)
 	select {
 	case err := <-outcome:
 		r.update(func() { r.handlerEnded = true })
