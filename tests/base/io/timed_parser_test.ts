@@ -18,7 +18,9 @@ function timed() {
   };
   const parser = new TimedParser(turns as unknown as ReadScheduler);
   const frames: string[] = [];
-  const decoder = { next: () => frames.shift() } as FrameDecoder;
+  const nextPayload = () =>
+    frames.length > 0 ? new TextEncoder().encode(frames.shift()) : undefined;
+  const decoder = { nextPayload } as FrameDecoder;
   const withLooks = <T>(work: () => T): T => {
     const now = performance.now;
     let looks = 0;
