@@ -1,4 +1,5 @@
 import {
+  type CarriedPaths,
   ClusterError,
   isInDoubt,
   type Json,
@@ -52,6 +53,7 @@ export class LeaderCalls {
    * @param timeoutMs covers everything, including the wait for a leader.
    * @param isRepeatable whether the call is idempotent. If so, it is resent as soon as the leader
    * changes, since the old one may be partitioned and never reply.
+   * @param carried where the reply may have `EncodedJson`.
    * @throws {ClusterError} `NO_QUORUM` if no leader appears in time, `CANCELLED`, `SHUTTING_DOWN`,
    * or the service's error.
    */
@@ -61,6 +63,7 @@ export class LeaderCalls {
     timeoutMs: Millis,
     signal?: AbortSignal,
     isRepeatable = false,
+    carried?: CarriedPaths,
   ): Promise<Json> {
     const giveUpAt = this.#clock.now() + timeoutMs;
     const deadline = new RetryDeadline(this.#clock.now(), giveUpAt);
@@ -76,7 +79,7 @@ export class LeaderCalls {
       if (previous !== undefined && deadline.isTooLate(startedAt)) throw doubt.explain(previous);
       try {
         const leftMs = Math.max(1, Math.ceil(giveUpAt - startedAt));
-        const request = { service, body, timeoutMs: leftMs, signal };
+        const request = { service, body, timeoutMs: leftMs, signal, carried };
         return await (isRepeatable
           ? this.#callUntilReplaced(leader, request)
           : this.#rpc.call(leader, request));

@@ -1,4 +1,5 @@
 import {
+  type CarriedPaths,
   ClusterError,
   isInDoubt,
   loadFailure,
@@ -34,6 +35,8 @@ import { CLOCK, QUEUE_MASTER } from "./services.ts";
 const ORIGIN_CHARACTERS = 64;
 /** The pause before a request is sent again: an election takes tens of milliseconds. */
 const RETRY_MS = 20;
+/** A member passes large deliveries on without parsing them. */
+const CARRIED_DELIVERIES: CarriedPaths = ["body.jobs[]"];
 
 /** Queues in the cluster's own Raft log. Any member takes a request; the master executes it. */
 export class EmbeddedQueues implements QueueEngine {
@@ -195,6 +198,7 @@ export class EmbeddedQueues implements QueueEngine {
 
   async #forward(request: QueueRequest, caller: QueueCaller, timeoutMs: Millis): Promise<unknown> {
     const { principal, replyQueues, traceparent } = caller;
+    const carried = request.op === "take" ? CARRIED_DELIVERIES : undefined;
     const sameMaster = this.#sameMaster.signal;
     const signal = caller.signal === undefined
       ? sameMaster
@@ -202,7 +206,7 @@ export class EmbeddedQueues implements QueueEngine {
     try {
       return await QUEUE_MASTER.call(
         { request, principal, replyQueues, traceparent, waitMs: waitOf(request) },
-        (service, body) => this.#leaderCalls.call(service, body, timeoutMs, signal),
+        (service, body) => this.#leaderCalls.call(service, body, timeoutMs, signal, false, carried),
       );
     } catch (error) {
       if (!sameMaster.aborted || !(error instanceof ClusterError) || error.code !== "CANCELLED") {

@@ -495,6 +495,8 @@ export interface QueueEngine {
    * Executes a request that has been validated and authorised. Any request may be sent again after
    * a retryable error, provided that it has a `requestId` where its operation takes one.
    *
+   * Large bodies and results may be `EncodedJson`. So may the embedded engine's deliveries.
+   *
    * @throws {ClusterError} with `outcome: "unknown"` in its details if it may have taken effect.
    */
   execute<Request extends QueueRequest>(
