@@ -33,6 +33,8 @@ Deno.test("a replica's state does not depend on the form of bodies and results",
     const sent = [...VALUES, ...VALUES].map((body, at) => ({ body: form(body), id: `é${at}` }));
     const { jobs, characters } = logJobs(sent, { principal: "zoë" });
     apply("put", { jobs });
+    // A follower may also get a payload that was logged as a string in the carried form.
+    apply("put", { jobs: [{ payload: form(JSON.stringify({ body: TEXT })) }] });
     const [first, second] = table.take(2).tokens;
     apply("settle", { settle: [{ token: first, action: "done", result: form(TEXT) }] });
     apply("complete", { done: [{ queue: "q", token: second, result: form([TEXT]) }] });

@@ -1,4 +1,4 @@
-import { type Millis } from "../../../base/core/mod.ts";
+import type { Millis } from "../../../base/core/mod.ts";
 import { suggestion } from "../../../base/core/shapes/mod.ts";
 import { bad, type Blobs, CommandError } from "../../../cluster/state/store/mod.ts";
 import {
@@ -315,7 +315,7 @@ export class Catalog implements QueueContext {
       enqueued.push({ id: this.idOf(known ?? serial), duplicate: known !== undefined });
       if (known !== undefined) continue;
       const text = payloadText(job);
-      const bytes = payloadBytes(job);
+      const bytes = payloadBytes(job, text);
       planned.push({ queue, job, serial, text, bytes, digest });
       demand.jobs++;
       demand.bytes += bytes;

@@ -1,10 +1,10 @@
 import {
   ClusterError,
   EncodedJson,
-  encodedSize,
   encodeJson,
   type Json,
   type Millis,
+  piecesBytes,
   utf8Bytes,
 } from "../../../base/core/mod.ts";
 import type { KeyChanges } from "../../../cluster/state/store/mod.ts";
@@ -44,20 +44,32 @@ export interface LoggedJob extends JobOptions {
   /** The queue, if it is not the command's. */
   queue?: string;
   /**
-   * What is stored for it. The log and the blob share its text, or that of a body that is
-   * `EncodedJson`, which is not escaped a second time.
+   * What is stored for it: usually its JSON text, which the log and the blob then share. As
+   * `EncodedJson` it is either of the other two, and an object is not escaped a second time.
    */
-  payload: string | JobPayload;
+  payload: string | JobPayload | EncodedJson;
 }
 
 /** The text that is stored for a job. */
 export function payloadText({ payload }: LoggedJob): string {
-  return typeof payload === "string" ? payload : encodeJson(payload);
+  if (typeof payload === "string") return payload;
+  const text = encodeJson(payload);
+  return text.startsWith('"') ? JSON.parse(text) : text;
 }
 
 /** The size of that text, which counts against the limits of its queue. */
-export function payloadBytes({ payload }: LoggedJob): number {
-  return typeof payload === "string" ? utf8Bytes(payload) : encodedSize(payload);
+export function payloadBytes({ payload }: LoggedJob, text: string): number {
+  return payload instanceof EncodedJson && payload.text === text ? payload.bytes : utf8Bytes(text);
+}
+
+/**
+ * Encodes a payload around its carried body. `join` copies now. A concatenation would be copied
+ * when the blob is saved, which doubles what the garbage collector moves to the old generation.
+ */
+function encodedPayload(payload: JobPayload, { depth }: EncodedJson): EncodedJson {
+  const pieces = [EncodedJson.split(payload)].flat();
+  const text = pieces.map((piece) => typeof piece === "string" ? piece : piece.text).join("");
+  return new EncodedJson(text, piecesBytes(pieces), depth + 1);
 }
 
 /** Characters of payload text in one command: escaped and encoded, they still fit a log entry. */
@@ -98,16 +110,16 @@ export function logJobs(
     const allowed = replyQueues && queuesNamedBy(body).filter((name) => replyQueues.includes(name));
     if (allowed?.length) payload.replyQueues = allowed;
     if (traceparent !== undefined) payload.traceparent = traceparent;
-    const isCarried = body instanceof EncodedJson;
-    const text = encodeJson(payload);
+    const encoded = body instanceof EncodedJson ? encodedPayload(payload, body) : undefined;
+    const text = encoded?.text ?? JSON.stringify(payload);
     // Escaping JSON at most doubles it.
-    const surelyFits = isCarried && 2 * encodedSize(payload) < ESCAPED_BYTES;
+    const surelyFits = encoded !== undefined && 2 * encoded.bytes < ESCAPED_BYTES;
     if (!surelyFits && isTooLargeToStore(text)) {
       throw new ClusterError("TOO_LARGE", "The body is too large once its quotes are escaped");
     }
     characters += text.length;
-    const isText = !isCarried && characters <= PAYLOAD_TEXT_CHARACTERS;
-    return { payload: isText ? text : payload, ...options };
+    const isText = characters <= PAYLOAD_TEXT_CHARACTERS;
+    return { payload: encoded ?? (isText ? text : payload), ...options };
   });
   return { jobs: logged, characters };
 }

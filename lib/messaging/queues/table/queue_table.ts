@@ -28,7 +28,7 @@ const SNAPSHOT_ROW_BYTES = 48;
  * validate it again, so a later version can change a limit without making them diverge.
  */
 const RULE: CommandRule = {
-  carried: ["jobs[].payload.body", "settle[].result", "done[].result"],
+  carried: ["jobs[].payload", "settle[].result", "done[].result"],
   parse: ({ now, seed }) =>
     isInteger(now) && isInteger(seed) ? undefined : bad("A queue command needs a stamp"),
 };
