@@ -1,13 +1,14 @@
 import {
   ClusterError,
+  copyJson,
   EncodedJson,
-  encodeJson,
   FRAME_BYTES,
+  joinJson,
   type Link,
   LINK_QUEUE_BYTES,
   type Message,
   OUTCOME_UNKNOWN,
-  utf8Bytes,
+  piecesBytes,
 } from "../core/mod.ts";
 
 /** The memory left for replies that wait, shared by all connections of a node. */
@@ -24,7 +25,10 @@ export interface ReplyBudget {
  */
 export class ReplyQueue {
   readonly #link: Link;
-  /** Serialized, because a handler may change an object after it has returned it. */
+  /**
+   * Serialized, because a handler may change an object after it has returned it. A message with
+   * `EncodedJson` in it is also copied, so that it is sent without parsing.
+   */
   readonly #waiting: { text: string; carried: Message | undefined; budget: ReplyBudget }[] = [];
   #isPaused = false;
 
@@ -45,9 +49,11 @@ export class ReplyQueue {
    */
   send(message: Message, budget: ReplyBudget): void {
     if (!this.#mustWait) return this.#write(message);
-    const text = encodeJson(message);
+    const pieces = EncodedJson.split(message);
+    const text = joinJson(pieces);
+    const isTooLarge = text.length * 3 > FRAME_BYTES && piecesBytes(pieces) > FRAME_BYTES;
     // The link refuses it with the usual error.
-    if (text.length * 3 > FRAME_BYTES && utf8Bytes(text) > FRAME_BYTES) return this.#write(message);
+    if (isTooLarge) return this.#write(message);
     if (text.length > budget.characters && message.type !== "error") {
       throw new ClusterError(
         "OVERLOADED",
@@ -56,7 +62,7 @@ export class ReplyQueue {
       );
     }
     budget.characters -= text.length;
-    const carried = message["body"] instanceof EncodedJson ? message : undefined;
+    const carried = typeof pieces === "string" ? undefined : copyJson(message);
     this.#waiting.push({ text, carried, budget });
   }
 
@@ -83,7 +89,8 @@ export class ReplyQueue {
       const next = this.#waiting.shift();
       if (next === undefined) return this.#link.resume();
       next.budget.characters += next.text.length;
-      this.#write(next.carried ?? JSON.parse(next.text), next.text);
+      if (next.carried === undefined) this.#write(JSON.parse(next.text), next.text);
+      else this.#write(next.carried);
     }
   }
 }

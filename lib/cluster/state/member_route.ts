@@ -1,4 +1,11 @@
-import type { Clock, ClusterError, JsonObject, Millis, NodeId } from "../../base/core/mod.ts";
+import type {
+  CarriedPaths,
+  Clock,
+  ClusterError,
+  JsonObject,
+  Millis,
+  NodeId,
+} from "../../base/core/mod.ts";
 import { type ConsensusService, keptHere } from "../consensus/mod.ts";
 import {
   cancelled,
@@ -22,6 +29,15 @@ import { STATE_SERVICE, type StateService } from "./state_service.ts";
 
 /** The window's probe: a linearizable read, which passes through the master and a majority. */
 export const WINDOW_PROBE: GetRequest = { op: "get", key: "$policy/" };
+
+/** Where another member's reply has values, which this node passes on as it got them. */
+const REPLY_VALUES: CarriedPaths = [
+  "body.events[].value",
+  "body.result.entry.value",
+  "body.result.entries[].value",
+  "body.result.results[].entry.value",
+  "body.result.results[].entries[].value",
+];
 
 /** A request that this node serves itself. */
 interface OwnRequest extends PendingCall {
@@ -111,6 +127,7 @@ export class MemberRoute implements StateRoute {
       body: request,
       timeoutMs,
       signal: ending.signal,
+      carried: REPLY_VALUES,
     });
     return {
       answer: answer as Promise<unknown> as Promise<AnswerTo<Request>>,

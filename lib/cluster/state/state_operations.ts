@@ -50,8 +50,7 @@ export function stateService(
 ): Service<StateRequest, StateAnswer> {
   const needsOf = (each: Command) => needsOfCommand(each, isGroupLock);
   const carried = inCommands.flatMap((path) => [`body.command.${path}`, `body.commands[].${path}`]);
-  const callers = { from, carried };
-  return tableService(name, callers, {
+  return tableService(name, { from, carried }, {
     apply: {
       request: object({ command }),
       reply: reply<StateAnswers["apply"]>(),

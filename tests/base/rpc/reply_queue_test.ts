@@ -1,5 +1,5 @@
-import { assertEquals, assertThrows } from "@std/assert";
-import { ClusterError } from "../../../lib/base/core/mod.ts";
+import { assertEquals, assertStrictEquals, assertThrows } from "@std/assert";
+import { ClusterError, EncodedJson } from "../../../lib/base/core/mod.ts";
 import { ReplyQueue } from "../../../lib/base/rpc/reply_queue.ts";
 import { DurableNode } from "../../support/durable_node.ts";
 import { FakeLink } from "../../support/fake_link.ts";
@@ -26,6 +26,18 @@ Deno.test("replies wait in order and unchanged, within a budget that is given ba
   reply(5);
   queue.clear();
   assertEquals([budget.characters, queue.size], [100, 0]);
+});
+
+Deno.test("a waiting reply keeps the carried values in it unparsed, and the rest unchanged", () => {
+  const link = new FakeLink();
+  const queue = new ReplyQueue(link);
+  const body = [new EncodedJson("[1]")];
+  link.isWritable = false;
+  queue.send({ type: "reply" }, { characters: 100 });
+  queue.send({ type: "reply", body }, { characters: 100 });
+  const carried = body.pop();
+  link.drain();
+  assertStrictEquals((link.sent[1]?.["body"] as unknown[])[0], carried);
 });
 
 Deno.test("sixty replies of 500 kB that are ready at once all arrive", async () => {

@@ -12,7 +12,7 @@ export const TRANSACTION_OPERATIONS = 128;
 export const TRANSACTION_BYTES = 786_432;
 /** Bytes of entries per page, unless the first alone is larger: the reply fits a frame. */
 export const LIST_BYTES = 524_288;
-/** Bytes of all keys, values and history. As objects in memory they take several times that. */
+/** Bytes of all keys, values and history. In memory, small ones take several times that. */
 export const STATE_BYTES = 268_435_456;
 /** Bytes of overhead counted for each version of a key: the objects that hold it. */
 export const VERSION_BYTES = 256;
