@@ -80,7 +80,7 @@ export class ResourceKeeper {
   readonly #node: NodeContext;
   readonly #isPrepared: (gid: string) => Promise<boolean>;
   readonly #isCommitted: (gid: string) => Promise<boolean>;
-  /** The branches that the last sweep tried to finish or end. */
+  /** The branches that the last sweep tried to finish or end, and that had not committed. */
   #tried: ReadonlyMap<string, unknown> = new Map();
   #hasReported = false;
 
@@ -182,11 +182,14 @@ export class ResourceKeeper {
 
   /** Reports to the master the branches that two consecutive sweeps had to act on. */
   async #reportLingering(askMaster: AskMaster, tried: Map<string, string>): Promise<void> {
-    const again = [...tried].filter(([gid]) => this.#tried.has(gid)).slice(0, TX_BATCH);
+    const earlier = this.#tried;
     this.#tried = tried;
-    // A committed branch holds no rows, and the ledger may have dropped its outcome.
-    const committed = await Promise.all(again.map(([gid]) => this.#isCommitted(gid)));
-    const sessions = again.filter((_, index) => !committed[index])
+    // A committed branch holds no rows, and the ledger may have dropped its outcome. Under load,
+    // each sweep meets some that have committed since it listed them, which is no reason to hurry.
+    await Promise.all(Array.from(tried.keys(), async (gid) => {
+      if (await this.#isCommitted(gid)) tried.delete(gid);
+    }));
+    const sessions = [...tried].filter(([gid]) => earlier.has(gid)).slice(0, TX_BATCH)
       .map(([gid, detail]) => ({ gid, detail }));
     if (sessions.length === 0 && !this.#hasReported) return;
     this.#hasReported = sessions.length > 0;

@@ -1,7 +1,11 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { sleep } from "../../../lib/base/core/mod.ts";
 import { ClusterError, type DistributedTransaction } from "../../../lib/mod.ts";
-import { OUTCOME_MS } from "../../../lib/messaging/transactions/protocol/mod.ts";
+import {
+  BUSY_RECOVERY_MS,
+  OUTCOME_MS,
+  RECOVERY_MS,
+} from "../../../lib/messaging/transactions/protocol/mod.ts";
 import { failureOf } from "../../support/local_cluster.ts";
 import { serveDatabase, SimulatedBank, transfer } from "./simulated_bank.ts";
 import { hooks } from "./support.ts";
@@ -380,6 +384,28 @@ Deno.test("a branch that someone else commits at any moment is not taken for los
     db.onStep = () => ++steps === moment && db.prepared.has("gid") && db.finish("gid", true);
     const finish = () => keeper.finish("gid", "commit");
     assertEquals((await bank.run(finish().catch(finish))).status, "done");
+  }
+});
+
+Deno.test("sweeps hurry after ending a session, but not after one that has just committed", async () => {
+  const bank = await SimulatedBank.of();
+  const { life } = bank.node(1);
+  const { clock } = life.ports;
+  for (const verdict of ["commit", "abort"]) {
+    const db = new MemoryDatabase();
+    const stop = new AbortController();
+    const sweptAt: number[] = [];
+    const sessions = () => {
+      const gid = `muster_00000000-00000000-00000000000${sweptAt.push(clock.now())}_0_0`;
+      if (verdict === "commit") db.markers.add(gid);
+      if (sweptAt.length === 2) stop.abort();
+      return Promise.resolve([gid]);
+    };
+    const keeper = new ResourceKeeper(life, "db", Object.assign(db.resource(clock), { sessions }));
+    await bank.run(keeper.recover(() => Promise.resolve([verdict] as never), stop.signal));
+    const [first = 0, second = 0] = sweptAt;
+    const pauses = Math.floor((second - first) / BUSY_RECOVERY_MS);
+    assertEquals(pauses * BUSY_RECOVERY_MS, verdict === "commit" ? RECOVERY_MS : BUSY_RECOVERY_MS);
   }
 });
 
