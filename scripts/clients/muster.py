@@ -20,7 +20,7 @@ from contextlib import contextmanager
 from contextlib import contextmanager, suppress
 from contextlib import suppress
 from contextvars import Context
-from contextvars import Context, copy_context
+from contextvars import Context, ContextVar, copy_context
 from contextvars import ContextVar
 from contextvars import ContextVar, Token
 from contextvars import copy_context
@@ -73,7 +73,6 @@ from typing import Any, Callable, Iterable, NamedTuple
 from typing import Any, Callable, Iterator
 from typing import Any, Callable, Iterator, NoReturn, Sequence
 from typing import Any, Callable, NamedTuple
-from typing import Any, Callable, Protocol
 from typing import Any, Dict, Iterable
 from typing import Any, Iterator, NamedTuple
 from typing import Any, Literal, NamedTuple
@@ -88,6 +87,7 @@ from typing import TYPE_CHECKING, Any, Awaitable, Callable, Coroutine, NamedTupl
 from typing import TYPE_CHECKING, Any, Callable
 from typing import TYPE_CHECKING, Any, Callable, Coroutine, TypeVar
 from typing import TYPE_CHECKING, Any, Callable, Iterator
+from typing import TYPE_CHECKING, Any, Callable, Protocol
 from typing import TYPE_CHECKING, Any, Collection
 import atexit
 import builtins
@@ -900,6 +900,10 @@ def _read_login(name: str) -> tuple[str, str]:
         raise ValueError(f'There is no login "{name}" in {path}: run `muster login`') from error
 
 
+if TYPE_CHECKING:
+    from asyncio import AbstractEventLoop
+
+SHARED_WRITE_BYTES = 16_384  # A larger message gains little from sharing a system call.
 WRITE_STALL_S = 10  # As long as a node waits for a peer that does not read.
 READ_BYTES = 65_536
 PING_S = 2  # Of silence, before each ping.
@@ -918,8 +922,14 @@ class Channel(Protocol):
 
     def read(self) -> bytes: ...
 
-    def write(self, data: bytes) -> None:
-        """Sends a message after the earlier ones. A socket does not wait for its peer to read."""
+    def has_message(self) -> bool:
+        """Whether `read` is known not to block."""
+
+    def write(self, data: bytes, loop: AbstractEventLoop | None = None) -> None:
+        """Sends a message after the earlier ones. A socket does not wait for its peer to read.
+
+        Given the running loop, it may send the messages of that loop's turn together.
+        """
 
     def was_paused(self) -> bool:
         """Whether this process was paused, so that the channel may have ended unnoticed."""
@@ -944,7 +954,10 @@ class StdioChannel:
     def read(self) -> bytes:
         return self._input.readline()
 
-    def write(self, data: bytes) -> None:
+    def has_message(self) -> bool:
+        return False
+
+    def write(self, data: bytes, loop: AbstractEventLoop | None = None) -> None:
         self._output.write(data + b"\n")
         self._output.flush()
 
@@ -966,9 +979,11 @@ class SocketChannel:
         self._late_at = math.inf  # For the reader to wake up.
         self._socket = connection
         self._buffer = bytearray()
+        self._held: list[bytes] = []
+        self._held_for: AbstractEventLoop | None = None  # The loop that will send those.
         self._unsent: deque[memoryview] = deque()  # While it has any, a thread sends them.
         self._is_ending = False
-        self._queueing = threading.Lock()  # Guards the two fields above.
+        self._queueing = threading.Lock()  # Guards the four fields above.
         self._mutex = threading.Lock()  # OpenSSL allows one thread per connection at a time.
         connection.setblocking(False)
         _open_sockets.add(connection)
@@ -985,19 +1000,43 @@ class SocketChannel:
             if (data := self._take(length)) != PONG:
                 return data
 
-    def write(self, data: bytes) -> None:
+    def has_message(self) -> bool:
+        buffer = self._buffer
+        is_whole = len(buffer) > 4 and len(buffer) >= 4 + int.from_bytes(buffer[:4], "big")
+        return is_whole and not buffer.startswith(PONG, 4)
+
+    def write(self, data: bytes, loop: AbstractEventLoop | None = None) -> None:
         self._unanswered_bytes += len(data)
-        rest = memoryview(len(data).to_bytes(4, "big") + data)
         with self._queueing:
-            if not self._unsent:
-                try:
-                    with self._mutex:
-                        rest = rest[self._socket.send(rest) :]
-                except (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError):
-                    pass
-                if not rest:
-                    return
+            self._held += (len(data).to_bytes(4, "big"), data)
+            if loop is None or len(data) > SHARED_WRITE_BYTES:
+                self._send_held()
+            elif loop is not self._held_for:
+                self._held_for = loop
+                loop.call_soon(self._flush)
+
+    def _flush(self) -> None:
+        try:
+            with self._queueing:
+                self._held_for = None
+                self._send_held()
+        except BaseException as error:
+            self.shutdown()  # Nothing may follow half a frame.
+            if not isinstance(error, OSError):
+                raise
+
+    def _send_held(self) -> None:
+        rest = memoryview(b"".join(self._held))
+        self._held.clear()
+        if rest and not self._unsent:
+            try:
+                with self._mutex:
+                    rest = rest[self._socket.send(rest) :]
+            except (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError):
+                pass
+            if rest:
                 spawn(self._send_unsent)
+        if rest:
             self._unsent.append(rest)
 
     def _send_unsent(self) -> None:
@@ -1027,6 +1066,7 @@ class SocketChannel:
 
     def shutdown(self, when_written: bool = False) -> None:
         if when_written:
+            self._flush()
             with self._queueing:
                 self._is_ending = True
                 if self._unsent:
@@ -1885,6 +1925,10 @@ if TYPE_CHECKING:
     from asyncio import AbstractEventLoop, Future, Task
 
 
+# Set while the library's own code runs on an event loop, and so will soon return to it.
+current_loop: ContextVar[AbstractEventLoop | None] = ContextVar("muster_loop", default=None)
+
+
 class Outcome(NamedTuple):
     """What a function returned or raised."""
 
@@ -1904,6 +1948,23 @@ def outcome_of(function: Callable[..., Any], *arguments: Any) -> Outcome:
         return Outcome(error=error)
 
 
+class Burst(threading.local):
+    """Inside `with`, a thread puts off waking event loops: each would take the GIL from it."""
+
+    due: list[LoopCalls] | None = None
+
+    def __enter__(self) -> None:
+        self.due = []
+
+    def __exit__(self, *_: object) -> None:
+        due, self.due = self.due, None
+        for calls in due or ():
+            calls.wake()
+
+
+BURST = Burst()
+
+
 class LoopCalls:
     """Calls functions on an event loop, from any thread. A burst of them wakes the loop once."""
 
@@ -1915,11 +1976,17 @@ class LoopCalls:
     def soon(self, function: Callable[[], object]) -> bool:
         """Returns False if the loop is closed."""
         self._due.append(function)
-        if not self._is_scheduled:
+        if BURST.due is None:
+            self.wake()
+        else:
+            BURST.due.append(self)
+        return not self.loop.is_closed()
+
+    def wake(self) -> None:
+        if self._due and not self._is_scheduled:
             self._is_scheduled = True
             with suppress(RuntimeError):
                 self.loop.call_soon_threadsafe(self._call_all)
-        return not self.loop.is_closed()
 
     def _call_all(self) -> None:
         self._is_scheduled = False
@@ -1949,6 +2016,7 @@ async def in_task(
         Cancellation(),
     )
     context.run(task_cancellation.set, cancelled)
+    context.run(current_loop.set, calls.loop)
     item = None
     while True:
         try:
@@ -1973,6 +2041,7 @@ def _abandon(
     undo: Callable[[T], object] | None,
     ended: Inbox,
 ) -> None:
+    current_loop.set(None)
     outcome = outcome_of(complete, operation, wait)
     ended.put(None)
     if undo is not None and outcome.error is None:
@@ -2072,7 +2141,9 @@ class LoopTask:
         self._calls.soon(lambda: self._task.cancel())
 
     def _begin(self, function: Callable[[], Awaitable[Any]]) -> None:
+        current_loop.set(None)
         self._task = self._calls.loop.create_task(captured(function))
+        current_loop.set(self._calls.loop)  # Only for `on_end`: the task has its own copy.
         self._task.add_done_callback(lambda task: self._on_end(outcome_of_task(task)))
 
 
@@ -2120,6 +2191,8 @@ MIN_CHUNK_BYTES = 64
 WINDOW_BYTES = 262_144
 CREDIT_STEP_BYTES = 65_536
 
+SEND_TURN_S = 0.001  # Then a task that always has credit lets the others run.
+
 
 def encode_chunk(value: Any) -> bytes:
     data = encode({"": value})[4:-1]
@@ -2143,6 +2216,7 @@ class StreamEnd:
         self._waiters: list[Inbox] = []
         self._sending, self._receiving = threading.Lock(), threading.Lock()
         self._sent = self._consumed = 0
+        self._yield_at = 0.0
         self._has_input_ended = False
         # Input flows only after the handler's first credit.
         self._send_limit = 0 if is_caller else WINDOW_BYTES
@@ -2182,7 +2256,9 @@ class StreamEnd:
         import asyncio
 
         data = encode_chunk(value)
-        await asyncio.sleep(0)  # A sender that always has credit must not starve other tasks.
+        if steady_time() > self._yield_at:
+            await asyncio.sleep(0)
+            self._yield_at = steady_time() + SEND_TURN_S
         while not self._try_send(data):
             await in_task(self.wait(self._has_credit))
 
@@ -2607,9 +2683,10 @@ class Peer:
                     self.close(when_written=True)
 
     def _write(self, data: bytes) -> bool:
+        is_busy = len(self._pending) + len(self.serving) > 1  # A lone message has nothing to join.
         with self._writing:
             try:
-                self.channel.write(data)
+                self.channel.write(data, current_loop.get() if is_busy else None)
             except BaseException as error:
                 self.close()  # Nothing may follow half a frame, even after KeyboardInterrupt.
                 if isinstance(error, OSError):
@@ -2622,9 +2699,7 @@ class Peer:
             # Dispatching under the mutex keeps a cancel from overtaking its call.
             with self._reading:
                 try:
-                    call = None
-                    while call is None or self._start_task(call):
-                        call = self._dispatch(self.read())
+                    call = self._next_call()
                 except (OSError, ValueError) as error:
                     self._abort(error)
                     return
@@ -2632,6 +2707,24 @@ class Peer:
                 spawn(partial(self._serve, call))  # It shares a slot, so no thread is reserved.
             else:
                 self._serve(call)
+
+    def _next_call(self) -> Call:
+        """Handles messages until one is a call that needs a thread."""
+        while True:
+            message = self.read()
+            if not self.channel.has_message():
+                if call := self._accept(message):
+                    return call
+                continue
+            with BURST:
+                while not (call := self._accept(message)) and self.channel.has_message():
+                    message = self.read()
+            if call:
+                return call
+
+    def _accept(self, message: Message) -> Call | None:
+        call = self._dispatch(message)
+        return None if call is None or self._start_task(call) else call
 
     def _dispatch(self, message: Message) -> Call | None:
         self._silent_since = math.inf

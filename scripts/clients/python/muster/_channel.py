@@ -12,12 +12,16 @@ import threading
 import weakref
 from collections import deque
 from contextlib import suppress
-from typing import Any, Callable, Protocol
+from typing import TYPE_CHECKING, Any, Callable, Protocol
 
 from ._codec import MESSAGE_BYTES
 from ._deadline import steady_time
 from ._pool import spawn
 
+if TYPE_CHECKING:
+    from asyncio import AbstractEventLoop
+
+SHARED_WRITE_BYTES = 16_384  # A larger message gains little from sharing a system call.
 WRITE_STALL_S = 10  # As long as a node waits for a peer that does not read.
 READ_BYTES = 65_536
 PING_S = 2  # Of silence, before each ping.
@@ -36,8 +40,14 @@ class Channel(Protocol):
 
     def read(self) -> bytes: ...
 
-    def write(self, data: bytes) -> None:
-        """Sends a message after the earlier ones. A socket does not wait for its peer to read."""
+    def has_message(self) -> bool:
+        """Whether `read` is known not to block."""
+
+    def write(self, data: bytes, loop: AbstractEventLoop | None = None) -> None:
+        """Sends a message after the earlier ones. A socket does not wait for its peer to read.
+
+        Given the running loop, it may send the messages of that loop's turn together.
+        """
 
     def was_paused(self) -> bool:
         """Whether this process was paused, so that the channel may have ended unnoticed."""
@@ -62,7 +72,10 @@ class StdioChannel:
     def read(self) -> bytes:
         return self._input.readline()
 
-    def write(self, data: bytes) -> None:
+    def has_message(self) -> bool:
+        return False
+
+    def write(self, data: bytes, loop: AbstractEventLoop | None = None) -> None:
         self._output.write(data + b"\n")
         self._output.flush()
 
@@ -84,9 +97,11 @@ class SocketChannel:
         self._late_at = math.inf  # For the reader to wake up.
         self._socket = connection
         self._buffer = bytearray()
+        self._held: list[bytes] = []
+        self._held_for: AbstractEventLoop | None = None  # The loop that will send those.
         self._unsent: deque[memoryview] = deque()  # While it has any, a thread sends them.
         self._is_ending = False
-        self._queueing = threading.Lock()  # Guards the two fields above.
+        self._queueing = threading.Lock()  # Guards the four fields above.
         self._mutex = threading.Lock()  # OpenSSL allows one thread per connection at a time.
         connection.setblocking(False)
         _open_sockets.add(connection)
@@ -103,19 +118,43 @@ class SocketChannel:
             if (data := self._take(length)) != PONG:
                 return data
 
-    def write(self, data: bytes) -> None:
+    def has_message(self) -> bool:
+        buffer = self._buffer
+        is_whole = len(buffer) > 4 and len(buffer) >= 4 + int.from_bytes(buffer[:4], "big")
+        return is_whole and not buffer.startswith(PONG, 4)
+
+    def write(self, data: bytes, loop: AbstractEventLoop | None = None) -> None:
         self._unanswered_bytes += len(data)
-        rest = memoryview(len(data).to_bytes(4, "big") + data)
         with self._queueing:
-            if not self._unsent:
-                try:
-                    with self._mutex:
-                        rest = rest[self._socket.send(rest) :]
-                except (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError):
-                    pass
-                if not rest:
-                    return
+            self._held += (len(data).to_bytes(4, "big"), data)
+            if loop is None or len(data) > SHARED_WRITE_BYTES:
+                self._send_held()
+            elif loop is not self._held_for:
+                self._held_for = loop
+                loop.call_soon(self._flush)
+
+    def _flush(self) -> None:
+        try:
+            with self._queueing:
+                self._held_for = None
+                self._send_held()
+        except BaseException as error:
+            self.shutdown()  # Nothing may follow half a frame.
+            if not isinstance(error, OSError):
+                raise
+
+    def _send_held(self) -> None:
+        rest = memoryview(b"".join(self._held))
+        self._held.clear()
+        if rest and not self._unsent:
+            try:
+                with self._mutex:
+                    rest = rest[self._socket.send(rest) :]
+            except (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError):
+                pass
+            if rest:
                 spawn(self._send_unsent)
+        if rest:
             self._unsent.append(rest)
 
     def _send_unsent(self) -> None:
@@ -145,6 +184,7 @@ class SocketChannel:
 
     def shutdown(self, when_written: bool = False) -> None:
         if when_written:
+            self._flush()
             with self._queueing:
                 self._is_ending = True
                 if self._unsent:

@@ -27,7 +27,15 @@ from ._orms import AsyncEnlistment, DjangoEnlistment, blocking_enlistment, djang
 from ._participant import BRANCH_SERVICE, Branch, Participant
 from ._pool import spawn
 from ._stream import AsyncStream, Stream, StreamEnd
-from ._threads import CoroutineRunner, Outcome, cancelled_outcome, in_task, in_thread
+from ._threads import (
+    BURST,
+    CoroutineRunner,
+    Outcome,
+    cancelled_outcome,
+    current_loop,
+    in_task,
+    in_thread,
+)
 
 MAX_CALL_S = 3_600  # The protocol's longest timeout.
 MAX_STREAM_S = 315_360_000  # The same for a stream, where it stands for no timeout.
@@ -312,9 +320,10 @@ class Peer:
                     self.close(when_written=True)
 
     def _write(self, data: bytes) -> bool:
+        is_busy = len(self._pending) + len(self.serving) > 1  # A lone message has nothing to join.
         with self._writing:
             try:
-                self.channel.write(data)
+                self.channel.write(data, current_loop.get() if is_busy else None)
             except BaseException as error:
                 self.close()  # Nothing may follow half a frame, even after KeyboardInterrupt.
                 if isinstance(error, OSError):
@@ -327,9 +336,7 @@ class Peer:
             # Dispatching under the mutex keeps a cancel from overtaking its call.
             with self._reading:
                 try:
-                    call = None
-                    while call is None or self._start_task(call):
-                        call = self._dispatch(self.read())
+                    call = self._next_call()
                 except (OSError, ValueError) as error:
                     self._abort(error)
                     return
@@ -337,6 +344,24 @@ class Peer:
                 spawn(partial(self._serve, call))  # It shares a slot, so no thread is reserved.
             else:
                 self._serve(call)
+
+    def _next_call(self) -> Call:
+        """Handles messages until one is a call that needs a thread."""
+        while True:
+            message = self.read()
+            if not self.channel.has_message():
+                if call := self._accept(message):
+                    return call
+                continue
+            with BURST:
+                while not (call := self._accept(message)) and self.channel.has_message():
+                    message = self.read()
+            if call:
+                return call
+
+    def _accept(self, message: Message) -> Call | None:
+        call = self._dispatch(message)
+        return None if call is None or self._start_task(call) else call
 
     def _dispatch(self, message: Message) -> Call | None:
         self._silent_since = math.inf

@@ -8,7 +8,7 @@ from collections import deque
 from typing import Any, AsyncIterator, Callable, Iterator
 
 from ._codec import Message, encode
-from ._deadline import Deadline, Inbox, task_cancellation
+from ._deadline import Deadline, Inbox, steady_time, task_cancellation
 from ._errors import UNKNOWN, ClusterError, unwrap
 from ._operations import blocking, complete, operation_of
 from ._threads import in_task
@@ -18,6 +18,8 @@ CHUNK_BYTES = 65_536
 MIN_CHUNK_BYTES = 64
 WINDOW_BYTES = 262_144
 CREDIT_STEP_BYTES = 65_536
+
+SEND_TURN_S = 0.001  # Then a task that always has credit lets the others run.
 
 
 def encode_chunk(value: Any) -> bytes:
@@ -42,6 +44,7 @@ class StreamEnd:
         self._waiters: list[Inbox] = []
         self._sending, self._receiving = threading.Lock(), threading.Lock()
         self._sent = self._consumed = 0
+        self._yield_at = 0.0
         self._has_input_ended = False
         # Input flows only after the handler's first credit.
         self._send_limit = 0 if is_caller else WINDOW_BYTES
@@ -81,7 +84,9 @@ class StreamEnd:
         import asyncio
 
         data = encode_chunk(value)
-        await asyncio.sleep(0)  # A sender that always has credit must not starve other tasks.
+        if steady_time() > self._yield_at:
+            await asyncio.sleep(0)
+            self._yield_at = steady_time() + SEND_TURN_S
         while not self._try_send(data):
             await in_task(self.wait(self._has_credit))
 

@@ -7,7 +7,7 @@ import math
 import threading
 from collections import deque
 from contextlib import suppress
-from contextvars import Context, copy_context
+from contextvars import Context, ContextVar, copy_context
 from functools import lru_cache, partial
 from typing import TYPE_CHECKING, Any, Awaitable, Callable, Coroutine, NamedTuple
 
@@ -18,6 +18,10 @@ from ._pool import spawn
 
 if TYPE_CHECKING:
     from asyncio import AbstractEventLoop, Future, Task
+
+
+# Set while the library's own code runs on an event loop, and so will soon return to it.
+current_loop: ContextVar[AbstractEventLoop | None] = ContextVar("muster_loop", default=None)
 
 
 class Outcome(NamedTuple):
@@ -39,6 +43,23 @@ def outcome_of(function: Callable[..., Any], *arguments: Any) -> Outcome:
         return Outcome(error=error)
 
 
+class Burst(threading.local):
+    """Inside `with`, a thread puts off waking event loops: each would take the GIL from it."""
+
+    due: list[LoopCalls] | None = None
+
+    def __enter__(self) -> None:
+        self.due = []
+
+    def __exit__(self, *_: object) -> None:
+        due, self.due = self.due, None
+        for calls in due or ():
+            calls.wake()
+
+
+BURST = Burst()
+
+
 class LoopCalls:
     """Calls functions on an event loop, from any thread. A burst of them wakes the loop once."""
 
@@ -50,11 +71,17 @@ class LoopCalls:
     def soon(self, function: Callable[[], object]) -> bool:
         """Returns False if the loop is closed."""
         self._due.append(function)
-        if not self._is_scheduled:
+        if BURST.due is None:
+            self.wake()
+        else:
+            BURST.due.append(self)
+        return not self.loop.is_closed()
+
+    def wake(self) -> None:
+        if self._due and not self._is_scheduled:
             self._is_scheduled = True
             with suppress(RuntimeError):
                 self.loop.call_soon_threadsafe(self._call_all)
-        return not self.loop.is_closed()
 
     def _call_all(self) -> None:
         self._is_scheduled = False
@@ -84,6 +111,7 @@ async def in_task(
         Cancellation(),
     )
     context.run(task_cancellation.set, cancelled)
+    context.run(current_loop.set, calls.loop)
     item = None
     while True:
         try:
@@ -108,6 +136,7 @@ def _abandon(
     undo: Callable[[T], object] | None,
     ended: Inbox,
 ) -> None:
+    current_loop.set(None)
     outcome = outcome_of(complete, operation, wait)
     ended.put(None)
     if undo is not None and outcome.error is None:
@@ -207,7 +236,9 @@ class LoopTask:
         self._calls.soon(lambda: self._task.cancel())
 
     def _begin(self, function: Callable[[], Awaitable[Any]]) -> None:
+        current_loop.set(None)
         self._task = self._calls.loop.create_task(captured(function))
+        current_loop.set(self._calls.loop)  # Only for `on_end`: the task has its own copy.
         self._task.add_done_callback(lambda task: self._on_end(outcome_of_task(task)))
 
 

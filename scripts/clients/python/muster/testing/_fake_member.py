@@ -129,7 +129,10 @@ class MemoryChannel:
             self.shutdown()  # For the other readers.
         return data
 
-    def write(self, data: bytes) -> None:
+    def has_message(self) -> bool:
+        return False
+
+    def write(self, data: bytes, loop: object = None) -> None:
         message = decode(data)
         if message["type"] != "cancel" and message != {"type": "members"}:  # Neither needs a reply.
             spawn(lambda: self._respond(message))
