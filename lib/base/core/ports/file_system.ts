@@ -36,8 +36,8 @@ export interface FileSystem {
   resolve(directory: string, access: "read" | "write"): string;
   /** `undefined` if nothing is there. It is synchronous, because that is ten times as fast. */
   info(path: string): FileInfo | undefined;
-  /** The names in a directory; none if it does not exist. */
-  list(directory: string): Promise<string[]>;
+  /** The names in a directory; none if it does not exist. `mayBlock` is as for `read`. */
+  list(directory: string, options?: { readonly mayBlock?: boolean }): Promise<string[]>;
   /**
    * A file's contents, in pieces that are each valid only until the next is asked for. It ends
    * early once it has yielded more than `limit` bytes. With `mayBlock`, a small file takes a fifth

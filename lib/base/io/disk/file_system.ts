@@ -1,3 +1,4 @@
+import { readdirSync } from "node:fs";
 import { readdir } from "node:fs/promises";
 import { ClusterError, diskMessageOf, type FileInfo, type FileSystem } from "../../core/mod.ts";
 import { diskSpace } from "../measure_disk.ts";
@@ -32,7 +33,9 @@ export const SYSTEM_FILES: FileSystem = {
     }
   },
   info,
-  list: (directory) => readdir(directory).catch((error) => orAbsent(error, [])),
+  list: (directory, options) =>
+    Promise.try(() => options?.mayBlock ? readdirSync(directory) : readdir(directory))
+      .catch((error) => orAbsent(error, [])),
   read: pooledReader(),
   readWhole: readWholeSync,
   async readAt(path, position, into) {

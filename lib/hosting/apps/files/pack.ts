@@ -243,12 +243,46 @@ interface Listing {
   readonly omissions: Pick<Packed, "leftOut" | "gitIgnored" | "despiteGit">;
 }
 
+/**
+ * Knows what the directory listed last lacks. The rules look for three names in each directory, and
+ * a lookup that fails takes several times as long as one that succeeds.
+ */
+class ListedDisk {
+  readonly #files: FileSystem;
+  #prefix: string | undefined;
+  /** In lower case, since a file system may ignore case. */
+  #names: ReadonlySet<string> = new Set();
+
+  constructor(files: FileSystem) {
+    this.#files = files;
+  }
+
+  async list(directory: string): Promise<string[]> {
+    const names = await this.#files.list(directory, { mayBlock: true });
+    this.#prefix = `${directory}/`;
+    this.#names = new Set(names.map((name) => name.toLowerCase()));
+    return names;
+  }
+
+  info(path: string): FileInfo | undefined {
+    const at = path.lastIndexOf("/") + 1;
+    const isAbsent = path.slice(0, at) === this.#prefix &&
+      !this.#names.has(path.slice(at).toLowerCase());
+    return isAbsent ? undefined : this.#files.info(path);
+  }
+
+  readWhole(path: string, limitBytes: number): Uint8Array {
+    return this.#files.readWhole(path, limitBytes);
+  }
+}
+
 /** Lists what is not left out, in the order of a manifest. */
 async function walk(
   { files, clock, directory, application, ignored, signal }: PackOptions,
 ): Promise<Listing> {
+  const listed = new ListedDisk(files);
   const exclusions = new Exclusions(await loadPatterns(), {
-    files,
+    files: listed,
     directory,
     ignored: ignored || (files.info(`${directory}/.musterignore`) && ""),
     hasInstall: application.install !== undefined,
@@ -269,8 +303,8 @@ async function walk(
     ) => [posix.join(path, "."), name]),
   );
   let [count, directories, bytes] = [0, 0, 0];
-  const visit = async (prefix: string, isInIgnored: boolean) => {
-    for (const name of (await files.list(`${directory}/${prefix}`)).sort()) {
+  const visit = async (prefix: string, names: string[], isInIgnored: boolean) => {
+    for (const name of names.sort()) {
       await pace();
       signal?.throwIfAborted();
       const path = prefix + name;
@@ -303,7 +337,8 @@ async function walk(
         notes.push(`${path} is left out: it is a socket, pipe or device`);
         continue;
       }
-      if (info.kind === "directory" && isDataDirectory(files, `${directory}/${path}`)) {
+      const inside = isDirectory ? await listed.list(`${directory}/${path}`) : [];
+      if (isDirectory && isDataDirectory(listed, `${directory}/${path}`)) {
         notes.push(`${path} is left out: it is a node's data directory`);
         continue;
       }
@@ -311,7 +346,7 @@ async function walk(
       if (isIgnored) despiteGit.push(shown);
       if (info.kind === "file") bytes += info.size;
       checkSize(info.kind === "directory" ? ++directories : ++count, bytes);
-      if (info.kind === "directory") await visit(`${path}/`, isInIgnored || isIgnored);
+      if (info.kind === "directory") await visit(`${path}/`, inside, isInIgnored || isIgnored);
       else if (info.mode > 0o777) notes.push(`${path} loses its setuid, setgid or sticky bit`);
     }
   };
@@ -319,7 +354,7 @@ async function walk(
     const advice = "move the application to a directory of its own";
     throw new ClusterError("BAD_REQUEST", `${directory} is a node's data directory: ${advice}`);
   }
-  await visit("", false).catch((error) => {
+  await listed.list(directory).then((names) => visit("", names, false)).catch((error) => {
     signal?.throwIfAborted();
     throw error instanceof ClusterError ? error : unreadable("the directory", error);
   });
