@@ -5,9 +5,9 @@ import {
   BULK_FROM_FILES,
   FILE_OVERHEAD_BYTES,
   FLUSH_BYTES,
+  ONE_READ_BYTES,
   ROOM_CHECK_BYTES,
   SLOW_FLUSH_MS,
-  SMALL_FILE_BYTES,
 } from "./limits.ts";
 import { FileTasks } from "./pacing.ts";
 
@@ -82,7 +82,7 @@ export class FileWriter implements AsyncDisposable {
       this.#flush().catch(() => {});
     }
     const isDeferred = this.#isBatching;
-    const bulk = isDeferred && file.size <= SMALL_FILE_BYTES ? await this.#bulk : undefined;
+    const bulk = isDeferred && file.size <= ONE_READ_BYTES ? await this.#bulk : undefined;
     await this.#tasks.add(async () => {
       try {
         await (bulk ? this.#createInBulk(bulk, file) : this.#create(file, isDeferred));

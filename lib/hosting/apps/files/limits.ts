@@ -29,7 +29,7 @@ export const CHUNK_FILE_BYTES = 43_008;
 /** Files that are read or written at once, so that their waits for the disk overlap. */
 export const PARALLEL_FILES = 8;
 /** Bytes up to which a file is read or written at once, and not in pieces: one read's buffer. */
-export const SMALL_FILE_BYTES = 65_536;
+export const ONE_READ_BYTES = 65_536;
 /** Files from which small ones are written in bulk: starting that takes as long as 150 files. */
 export const BULK_FROM_FILES = 256;
 /** Small files in progress in bulk: a few batches, and at most 8 MiB. */

@@ -24,7 +24,7 @@ import {
   isDataDirectory,
   loadPatterns,
 } from "../../exclusions/mod.ts";
-import { NOTED_PATHS, PACK_TURN_MS, SMALL_FILE_BYTES } from "./limits.ts";
+import { NOTED_PATHS, ONE_READ_BYTES, PACK_TURN_MS } from "./limits.ts";
 import {
   checkSize,
   encodeManifest,
@@ -132,7 +132,7 @@ export async function pack(options: PackOptions): Promise<Packed> {
   const contentsOf = async function* (path: string, size: number) {
     try {
       // A command has nothing else to do meanwhile, but large files are read side by side.
-      yield* files.read(`${directory}/${path}`, size, { mayBlock: size <= SMALL_FILE_BYTES });
+      yield* files.read(`${directory}/${path}`, size, { mayBlock: size <= ONE_READ_BYTES });
     } catch (error) {
       throw unreadable(path, error);
     }
