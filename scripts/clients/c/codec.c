@@ -158,7 +158,7 @@ static muster_error *encode_number(muster_buffer *out, double value) {
     }
     if (value < 0) muster_append_text(out, "-");
     int exponent;
-    char room[NUMBER_BYTES];
+    char room[NUMBER_BYTES] = "";
     muster_buffer digits = {.data = room, .capacity = sizeof room};
     muster_append_integer(&digits, decimal_digits(value < 0 ? -value : value, &exponent));
     int point = (int)digits.end + exponent;

@@ -7336,8 +7336,9 @@ func muster_neverStarted(err error) bool {
 }
 
 type muster_Client struct {
-	inbox  atomic.Value // the topic of its notifications
-	worker *muster_peer // nil unless it belongs to a Worker
+	inbox     atomic.Value // the topic of its notifications
+	worker    *muster_peer // nil unless it belongs to a Worker
+	publisher muster_publisher
 
 	mutex   sync.Mutex // guards the fields below
 	config  muster_Config
@@ -7466,33 +7467,43 @@ func (m *muster_message) failure() error {
 
 func muster_decode(data []byte) (muster_message, error) {
 	m := muster_message{raw: data}
-	err := json.Unmarshal(data, &m)
+	rest, bodies := muster_lift(data, "body", 1)
+	err := json.Unmarshal(rest, &m)
+	bodies.restore(&m.Body)
 	return m, err
 }
 
 func muster_encode(fields muster_Fields) ([]byte, error) {
-	var line bytes.Buffer
-	encoder := json.NewEncoder(&line)
-	encoder.SetEscapeHTML(false)
-	if err := encoder.Encode(fields); err != nil {
+	data, err := muster_marshal(fields)
+	if err != nil {
 		return nil, err
 	}
-	if line.Len() > muster_messageBytes {
+	if len(data) >= muster_messageBytes {
 		return nil, &muster_Error{Code: "TOO_LARGE", Started: new(bool),
-			Message: fmt.Sprintf("The message has %d bytes; the limit is %d", line.Len(), muster_messageBytes)}
+			Message: fmt.Sprintf("The message has %d bytes; the limit is %d", len(data)+1, muster_messageBytes)}
 	}
-	if err := muster_checkLoss(fields, line.Bytes()); err != nil {
+	return append(data, '\n'), muster_checkJSON(data)
+}
+
+func muster_encodeValue(value any, what string, limit int) (json.RawMessage, error) {
+	data, err := muster_marshal(value)
+	if err != nil {
 		return nil, err
 	}
-	return line.Bytes(), muster_checkJSON(line.Bytes())
+	if len(data) > limit {
+		return nil, &muster_Error{Code: "TOO_LARGE",
+			Message: fmt.Sprintf("The %s has %d bytes; the limit is %d", what, len(data), limit)}
+	}
+	return data, muster_checkJSON(data)
 }
 
 func muster_marshal(value any) ([]byte, error) {
-	data, err := json.Marshal(value)
-	if err == nil {
-		err = muster_checkLoss(value, data)
+	var text muster_jsonWriter
+	if err := text.write(value, 0); err != nil {
+		return nil, err
 	}
-	return data, err
+	loss := muster_checkLoss(value, text.Bytes())
+	return muster_withoutNeedlessEscapes(text.Bytes()), loss
 }
 
 var muster_warnedResults = struct {
@@ -7503,13 +7514,11 @@ var muster_warnedResults = struct {
 const muster_resultWarnings = 1024
 
 func muster_sendableResult(what string, result any) any {
-	var data bytes.Buffer
-	encoder := json.NewEncoder(&data)
-	encoder.SetEscapeHTML(false)
-	if encoder.Encode(result) != nil {
+	data, loss := muster_marshal(result)
+	if data == nil {
 		return result
 	}
-	if loss := muster_checkLoss(result, data.Bytes()); loss != nil {
+	if loss != nil {
 		muster_warnedResults.Lock()
 		defer muster_warnedResults.Unlock()
 		if !muster_warnedResults.names[what] && len(muster_warnedResults.names) < muster_resultWarnings {
@@ -7517,7 +7526,7 @@ func muster_sendableResult(what string, result any) any {
 			log.Printf("%v in %s. That content is dropped; this is reported once", loss, what)
 		}
 	}
-	return json.RawMessage(data.Bytes())
+	return muster_encoded(data)
 }
 
 var muster_errLoss = errors.New("muster: JSON cannot carry")
@@ -7614,12 +7623,7 @@ func muster_checkJSON(data []byte) error {
 	for at, depth := 0, 0; at < len(data); at++ {
 		switch start, char := at, data[at]; {
 		case char == '"':
-			for at++; data[at] != '"'; at++ {
-				if data[at] == '\\' {
-					at++
-				}
-			}
-			if string(data[start:at+2]) == `"__proto__":` {
+			if at = muster_endOfString(data, at); bytes.HasPrefix(data[start:], []byte(`"__proto__":`)) {
 				return errors.New(`muster: the key "__proto__" is not allowed`)
 			}
 		case char == '[' || char == '{':
@@ -7629,8 +7633,11 @@ func muster_checkJSON(data []byte) error {
 		case char == ']' || char == '}':
 			depth--
 		case char == '-' || '0' <= char && char <= '9':
-			at += bytes.IndexAny(data[at:], ",]}") - 1
-			if err := muster_checkNumber(string(data[start : at+1])); err != nil {
+			hasExponent := false
+			for ; at+1 < len(data) && data[at+1] != ',' && data[at+1] != ']' && data[at+1] != '}'; at++ {
+				hasExponent = hasExponent || data[at+1] > '9'
+			}
+			if err := muster_checkNumber(data[start:at+1], hasExponent); err != nil {
 				return err
 			}
 		}
@@ -7638,11 +7645,12 @@ func muster_checkJSON(data []byte) error {
 	return nil
 }
 
-func muster_checkNumber(number string) error {
-	isInteger := !strings.ContainsAny(number, ".eE")
-	if isInteger && len(number) < 16 {
+func muster_checkNumber(text []byte, hasExponent bool) error {
+	isInteger := !hasExponent && bytes.IndexByte(text, '.') < 0
+	if !hasExponent && (len(text) < 16 || !isInteger && len(text) < 300) {
 		return nil
 	}
+	number := string(text)
 	double, err := strconv.ParseFloat(number, 64)
 	if err != nil || isInteger && strconv.FormatFloat(double, 'f', -1, 64) != number {
 		return fmt.Errorf("muster: %s would arrive as %g: send it as a string", number, double)
@@ -7779,6 +7787,9 @@ const (
 	muster_patience     = 10 * time.Second // for a node that has accepted the connection, or is still joining a cluster
 	muster_writeTimeout = 30 * time.Second
 
+	muster_frameMessages = 32     // the most in a batch
+	muster_frameBytes    = 65_536 // a larger message gains nothing from sharing a frame
+
 	muster_pingInterval       = 2 * time.Second        // of silence, before each ping
 	muster_pausedAfter        = 500 * time.Millisecond // a ping is this late only if the process was paused
 	muster_unansweredPings    = 2                      // end a connection, so that work goes on elsewhere within 10 s
@@ -7789,14 +7800,16 @@ const (
 type muster_connection struct {
 	unansweredBytes int64 // sent since the last read; atomic, and first for its alignment
 	lateAt          int64 // for the reader to wake up, as time since openedAt, or 0; atomic
+	hasBatches      int32 // 1 once the node has agreed to them; atomic
 	*muster_peer
 	openedAt time.Time
 	socket   net.Conn // nil for the pipes of a worker
 	reader   *bufio.Reader
-	frames   chan muster_outgoingFrame
+	unread   []json.RawMessage // the rest of a batch
+	outgoing chan muster_outgoingMessage
 }
 
-type muster_outgoingFrame struct {
+type muster_outgoingMessage struct {
 	data    []byte
 	written chan error
 }
@@ -7804,8 +7817,8 @@ type muster_outgoingFrame struct {
 func (from *muster_connector) open(
 	ctx context.Context, address string, handlers map[string]muster_Handler, options []muster_ServeOption,
 ) (*muster_connection, error) {
-	c := &muster_connection{frames: make(chan muster_outgoingFrame), openedAt: time.Now()}
-	hello := muster_Fields{"type": "hello", "protocol": 1, "role": "client", "version": muster_clusterVersion,
+	c := &muster_connection{outgoing: make(chan muster_outgoingMessage), openedAt: time.Now()}
+	hello := muster_Fields{"type": "hello", "protocol": 1, "role": "client", "version": muster_clusterVersion, "batch": true,
 		"capabilities": muster_withMeta(muster_transactionalCapabilities, options)}
 	if cluster := from.book.pinned(); cluster != "" {
 		hello["cluster"] = cluster
@@ -7820,7 +7833,7 @@ func (from *muster_connector) open(
 	if err != nil {
 		return nil, err
 	}
-	c.muster_peer, c.reader = muster_newPeer(handlers, c.writeFrame), bufio.NewReader(muster_pingingReader{c})
+	c.muster_peer, c.reader = muster_newPeer(handlers, c.writeMessage), bufio.NewReaderSize(muster_pingingReader{c}, muster_frameBytes)
 	go c.writeLoop()
 	greeted := make(chan error, 1)
 	go func() { greeted <- c.greet(hello, &from.book) }()
@@ -7845,10 +7858,16 @@ func (c *muster_connection) greet(hello muster_Fields, book *muster_addressBook)
 	if err := welcome.failure(); err != nil {
 		return err
 	}
-	var node muster_greeting
+	var node struct {
+		muster_greeting
+		Batch bool
+	}
 	_ = json.Unmarshal(welcome.raw, &node)
 	if err := node.checkVersion(); err != nil {
 		return err
+	}
+	if node.Batch {
+		atomic.StoreInt32(&c.hasBatches, 1)
 	}
 	return book.pin(welcome.Cluster)
 }
@@ -7876,19 +7895,17 @@ func (c *muster_connection) close() {
 	c.socket.Close()
 }
 
-func (c *muster_connection) writeFrame(ctx context.Context, payload []byte) error {
-	header := make([]byte, 4, 4+len(payload))
-	binary.BigEndian.PutUint32(header, uint32(len(payload)))
-	frame := muster_outgoingFrame{append(header, payload...), make(chan error, 1)}
+func (c *muster_connection) writeMessage(ctx context.Context, data []byte) error {
+	m := muster_outgoingMessage{data, make(chan error, 1)}
 	select {
-	case c.frames <- frame:
+	case c.outgoing <- m:
 	case <-c.closed:
 		return muster_connectionLost(muster_errNotSent)
 	case <-ctx.Done():
 		return muster_contextError(ctx)
 	}
 	select {
-	case err := <-frame.written:
+	case err := <-m.written:
 		return err
 	case <-ctx.Done():
 		return nil // It may still arrive.
@@ -7897,21 +7914,79 @@ func (c *muster_connection) writeFrame(ctx context.Context, payload []byte) erro
 
 func (c *muster_connection) writeLoop() {
 	defer c.close()
+	var next []muster_outgoingMessage
 	for {
-		select {
-		case <-c.drained:
-			return
-		case frame := <-c.frames:
-			atomic.AddInt64(&c.unansweredBytes, int64(len(frame.data)))
-			_ = c.socket.SetWriteDeadline(time.Now().Add(muster_writeTimeout))
-			if _, err := c.socket.Write(frame.data); err != nil {
-				c.retire()
-				frame.written <- muster_connectionLost(muster_errNotSent) // A node ignores half a frame.
+		if len(next) == 0 {
+			select {
+			case <-c.drained:
 				return
+			case m := <-c.outgoing:
+				next = append(next, m)
 			}
-			frame.written <- nil
+		}
+		var batch []muster_outgoingMessage
+		batch, next = c.gather(next)
+		err := c.writeFrame(batch)
+		if err != nil {
+			c.retire()
+			batch = append(batch, next...)
+		}
+		for _, m := range batch {
+			m.written <- err
+		}
+		if err != nil {
+			return
 		}
 	}
+}
+
+func (c *muster_connection) gather(first []muster_outgoingMessage) (batch, next []muster_outgoingMessage) {
+	if atomic.LoadInt32(&c.hasBatches) == 0 {
+		return first, nil
+	}
+	if c.isShared() {
+		runtime.Gosched() // Goroutines that the same frame has woken may join.
+	}
+	batch = first
+	for size := len(first[0].data); len(batch) < muster_frameMessages && size < muster_frameBytes; {
+		select {
+		case m := <-c.outgoing:
+			if size += len(m.data); size > muster_frameBytes {
+				return batch, []muster_outgoingMessage{m}
+			}
+			batch = append(batch, m)
+		default:
+			return batch, nil
+		}
+	}
+	return batch, nil
+}
+
+func (c *muster_connection) isShared() bool {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	return len(c.pending)+len(c.serving) > 1
+}
+
+func (c *muster_connection) writeFrame(batch []muster_outgoingMessage) error {
+	frame := make([]byte, 4, 4+len(batch)*len(batch[0].data)+1)
+	if len(batch) > 1 {
+		frame = append(frame, '[')
+		for _, m := range batch {
+			frame = append(frame, m.data...)
+			frame[len(frame)-1] = ',' // in place of the newline
+		}
+		frame[len(frame)-1] = ']'
+	} else if frame = append(frame, batch[0].data...); atomic.LoadInt32(&c.hasBatches) == 1 {
+		frame = frame[:len(frame)-1] // Only a hello needs its newline, for a server of another protocol.
+	}
+	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
+	atomic.AddInt64(&c.unansweredBytes, int64(len(frame)))
+	_ = c.socket.SetWriteDeadline(time.Now().Add(muster_writeTimeout))
+	if _, err := c.socket.Write(frame); err != nil {
+		return muster_connectionLost(muster_errNotSent) // A node ignores half a frame.
+	}
+	return nil
 }
 
 type muster_pingingReader struct{ *muster_connection }
@@ -7942,18 +8017,32 @@ func (r muster_pingingReader) Read(buffer []byte) (int, error) {
 }
 
 func (c *muster_connection) read() (muster_message, error) {
+	for len(c.unread) == 0 {
+		payload, err := c.readFrame()
+		if err != nil {
+			return muster_message{}, err
+		}
+		if !bytes.HasPrefix(payload, []byte("[")) {
+			return muster_decode(payload)
+		}
+		c.unread = muster_itemsOf(payload)
+	}
+	item := c.unread[0]
+	c.unread = c.unread[1:]
+	return muster_decode(item)
+}
+
+func (c *muster_connection) readFrame() ([]byte, error) {
 	var length uint32
 	if err := binary.Read(c.reader, binary.BigEndian, &length); err != nil {
-		return muster_message{}, err
+		return nil, err
 	}
 	if length > muster_messageBytes {
-		return muster_message{}, errors.New("the answer is not a Muster message")
+		return nil, errors.New("the answer is not a Muster message")
 	}
 	payload := make([]byte, length)
-	if _, err := io.ReadFull(c.reader, payload); err != nil {
-		return muster_message{}, err
-	}
-	return muster_decode(payload)
+	_, err := io.ReadFull(c.reader, payload)
+	return payload, err
 }
 
 func (c *muster_connection) start(onMembers func(muster_message)) {
@@ -8151,8 +8240,9 @@ func muster_unreachable(ctx context.Context, addresses string) *muster_Error {
 }
 
 const (
-	muster_heartbeatInterval = time.Second     // also the time until a running job hears of its cancellation
-	muster_takeWait          = 5 * time.Second // also how long a lost reply can go unnoticed
+	muster_heartbeatInterval = time.Second      // also the time until a running job hears of its cancellation
+	muster_takeWait          = 5 * time.Second  // also how long a lost reply can go unnoticed
+	muster_gatherTime        = time.Millisecond // for jobs that started together to finish, and share the next take
 	muster_defaultDrain      = 10 * time.Second
 	muster_abortGrace        = time.Second // for aborted handlers at shutdown; then their jobs are released
 )
@@ -8176,13 +8266,14 @@ type muster_jobWorker struct {
 
 type muster_consumer struct {
 	*muster_jobWorker
-	id         string
-	lease      time.Duration
-	held, open context.Context // end when its handlers must stop, and when it has closed
-	drop, end  context.CancelFunc
-	handlers   sync.WaitGroup
-	cancels    sync.Map // the context.CancelFunc of each running job, by token
-	closing    sync.Once
+	id          string
+	lease       time.Duration
+	held, open  context.Context // end when its handlers must stop, and when it has closed
+	drop, end   context.CancelFunc
+	handlers    sync.WaitGroup
+	cancels     sync.Map // the context.CancelFunc of each running job, by token
+	closing     sync.Once
+	settlements muster_settlements
 
 	mutex     sync.Mutex // guards the fields below
 	heldUntil time.Time
@@ -8260,7 +8351,9 @@ func (o muster_WorkOptions) withDefaults() muster_WorkOptions {
 	return o
 }
 
-func muster_isolate(run func() error) error {
+func muster_isolate(run func() error) error { return <-muster_startIsolated(run) }
+
+func muster_startIsolated(run func() error) <-chan error {
 	outcome := make(chan error, 1)
 	go func() {
 		returned := false
@@ -8272,7 +8365,7 @@ func muster_isolate(run func() error) error {
 		outcome <- run()
 		returned = true
 	}()
-	return <-outcome
+	return outcome
 }
 
 func muster_callBack(name string, callback func()) {
@@ -8283,7 +8376,7 @@ func muster_callBack(name string, callback func()) {
 
 func (w *muster_jobWorker) send(ctx context.Context, body muster_Fields) (json.RawMessage, error) {
 	r := muster_stateRequest{service: muster_queueService, body: body.with(muster_Fields{"queue": w.queue}), traceparent: muster_jobTrace(ctx)}
-	if body["op"] == "take" {
+	if body["op"] == "take" && body["settle"] == nil {
 		r.wait, r.body["waitMs"] = muster_takeWait, muster_takeWait.Milliseconds()
 	}
 	for {
@@ -8309,6 +8402,7 @@ func (w *muster_jobWorker) openConsumer(ctx context.Context) (*muster_consumer, 
 	}
 	lease := time.Duration(reply.LeaseMs)*time.Millisecond - muster_leaseMargin
 	c := &muster_consumer{muster_jobWorker: w, id: reply.Consumer, lease: lease, heldUntil: sentAt.Add(lease)}
+	c.settlements.unanswered = map[*muster_settlement]bool{}
 	c.open, c.end = context.WithCancel(context.Background())
 	c.held, c.drop = context.WithCancel(muster_valuesOnly{context.Background(), ctx})
 	w.session.consumers.Store(c, nil)
@@ -8372,6 +8466,7 @@ func (c *muster_consumer) close(ctx context.Context) {
 		c.drop()
 		ctx, cancel := context.WithTimeout(ctx, muster_heartbeatInterval)
 		defer cancel()
+		c.awaitSettlements(ctx)
 		_, _ = c.send(ctx, muster_Fields{"op": "close", "consumer": c.id})
 		c.end()
 		c.session.consumers.Delete(c)
@@ -9003,6 +9098,11 @@ func muster_InDoubt(err error) bool {
 	return details["outcome"] == "unknown"
 }
 
+func muster_isInvalid(err error) bool {
+	code := muster_Code(err)
+	return err != nil && !muster_InDoubt(err) && (code == "" || code == "BAD_REQUEST" || code == "TOO_LARGE")
+}
+
 func muster_findError(err error) *muster_Error {
 	found := &muster_Error{}
 	errors.As(err, &found)
@@ -9104,21 +9204,8 @@ func (s *muster_streamEnd) finish(err error) {
 	s.changed.Broadcast()
 }
 
-func muster_encodeChunk(chunk any) (json.RawMessage, error) {
-	line, err := muster_encode(muster_Fields{"": chunk})
-	if err != nil {
-		return nil, err
-	}
-	data := line[len(`{"":`) : len(line)-len("}\n")]
-	if len(data) > muster_chunkBytes {
-		return nil, &muster_Error{Code: "TOO_LARGE",
-			Message: fmt.Sprintf("The chunk has %d bytes; the limit is %d", len(data), muster_chunkBytes)}
-	}
-	return data, nil
-}
-
 func (s *muster_streamEnd) Send(chunk any) error {
-	data, err := muster_encodeChunk(chunk)
+	data, err := muster_encodeValue(chunk, "chunk", muster_chunkBytes)
 	if err != nil {
 		return err
 	}
@@ -9511,6 +9598,7 @@ type muster_Job struct {
 	Checkpoint       json.RawMessage // the last one saved, or nil
 
 	consumer *muster_consumer
+	freeSlot func() bool // lets the worker start another job
 	state    *muster_jobRun
 	steps    *muster_jobSteps
 	mutex    sync.Mutex // orders writes and settlements; guards Checkpoint and the fields below
@@ -9533,9 +9621,13 @@ func (j *muster_Job) hold(c *muster_consumer, running context.Context) {
 
 func (j *muster_Job) Done(result any, then muster_JobEffects) error {
 	j.state.exitIfEnded()
-	return j.end(true, muster_Fields{"op": "complete", "token": j.Token, "result": j.sendable("job", result), "then": muster_Fields{
+	request := muster_Fields{"op": "complete", "token": j.Token, "result": j.sendable("job", result), "then": muster_Fields{
 		"if": append([]muster_Condition{}, then.If...), "keys": append([]muster_Op{}, then.Keys...),
-		"jobs": muster_jobFields(then.Jobs, muster_Fields{"queue": j.Queue})}})
+		"jobs": muster_jobFields(then.Jobs, muster_Fields{"queue": j.Queue})}}
+	return j.end(true, func() error {
+		_, err := j.consumer.send(j.tracing(), request)
+		return err
+	})
 }
 
 func (j *muster_Job) Fail(cause error) error {
@@ -9570,7 +9662,7 @@ func (j *muster_Job) save(field string, value any) error {
 	if err != nil {
 		return j.refused(field, err)
 	}
-	request := j.nextWrite().with(muster_Fields{"op": "save", field: json.RawMessage(data)})
+	request := j.nextWrite().with(muster_Fields{"op": "save", field: muster_encoded(data)})
 	if _, err = j.consumer.send(j.consumer.open, request); err == nil && field == "checkpoint" {
 		j.Checkpoint = data
 	}
@@ -9578,19 +9670,22 @@ func (j *muster_Job) save(field string, value any) error {
 }
 
 func (j *muster_Job) settle(action string, fields muster_Fields) error {
-	return j.end(action == "done", muster_Fields{"op": "settle", "settle": []muster_Fields{fields.with(muster_Fields{"token": j.Token, "action": action})}})
+	return j.settleWith(action, fields, nil)
 }
 
-func (j *muster_Job) end(hasResult bool, request muster_Fields) error {
+func (j *muster_Job) settleWith(action string, fields muster_Fields, freeSlot func() bool) error {
+	return j.end(action == "done", func() error {
+		return j.consumer.settle(fields.with(muster_Fields{"token": j.Token, "action": action}), freeSlot)
+	})
+}
+
+func (j *muster_Job) end(hasResult bool, send func() error) error {
 	j.mutex.Lock()
 	defer j.mutex.Unlock()
 	if j.settled {
 		return &muster_Error{Code: "NOT_HELD", Message: "Job " + j.ID + " was already settled"}
 	}
-	reply, err := muster_As[struct{ Refused map[string]*muster_Error }](j.consumer.send(j.tracing(), request))
-	if refusal := reply.Refused[j.Token]; refusal != nil {
-		err = refusal
-	}
+	err := send()
 	// "settled" means that an attempt whose reply was lost took effect.
 	if details, _ := muster_findError(err).Details.(map[string]any); details["settled"] == true {
 		err = nil
@@ -9818,7 +9913,7 @@ func (s *muster_jobSteps) append(records ...muster_Fields) error {
 			break
 		}
 		delete(rest, muster_stepsMark)
-		checkpoint, err := json.Marshal(rest)
+		checkpoint, err := muster_marshal(rest)
 		if err == nil {
 			err = s.write(muster_Fields{"steps": moved, "checkpoint": json.RawMessage(checkpoint)})
 		}
@@ -9941,6 +10036,175 @@ func (c *muster_Client) EventDone(ctx context.Context, event muster_TopicEvent, 
 	}
 	_, err := c.Call(ctx, "muster.events-done", outcome)
 	return err
+}
+
+type muster_encoded []byte
+
+func (e muster_encoded) MarshalJSON() ([]byte, error) { return e, nil }
+
+type muster_jsonWriter struct {
+	bytes.Buffer
+	encoder *json.Encoder
+}
+
+func (w *muster_jsonWriter) write(value any, depth int) error {
+	switch value := value.(type) {
+	case muster_encoded:
+		w.Write(value)
+		return nil
+	case muster_Fields:
+		return w.write(map[string]any(value), depth)
+	case map[string]any:
+		if value != nil && depth < muster_messageDepth { // Below that, encoding/json finds a cycle.
+			return w.writeObject(value, depth)
+		}
+	case []any:
+		if value != nil && depth < muster_messageDepth {
+			return w.writeArray(value, depth)
+		}
+	}
+	if w.encoder == nil {
+		w.encoder = json.NewEncoder(&w.Buffer)
+		w.encoder.SetEscapeHTML(false)
+	}
+	if err := w.encoder.Encode(value); err != nil {
+		return err
+	}
+	w.Truncate(w.Len() - len("\n"))
+	return nil
+}
+
+func (w *muster_jsonWriter) writeObject(object map[string]any, depth int) error {
+	names := make([]string, 0, len(object))
+	for name := range object {
+		names = append(names, name)
+	}
+	sort.Strings(names)
+	w.WriteByte('{')
+	for i := range names {
+		if i > 0 {
+			w.WriteByte(',')
+		}
+		_ = w.write(&names[i], depth) // A pointer needs no allocation.
+		w.WriteByte(':')
+		if err := w.write(object[names[i]], depth+1); err != nil {
+			return err
+		}
+	}
+	return w.WriteByte('}')
+}
+
+func (w *muster_jsonWriter) writeArray(items []any, depth int) error {
+	w.WriteByte('[')
+	for i, item := range items {
+		if i > 0 {
+			w.WriteByte(',')
+		}
+		if err := w.write(item, depth+1); err != nil {
+			return err
+		}
+	}
+	return w.WriteByte(']')
+}
+
+func muster_withoutNeedlessEscapes(data []byte) []byte {
+	if !bytes.Contains(data, []byte(`\u`)) {
+		return data
+	}
+	plain := data[:0]
+	for {
+		at := bytes.IndexByte(data, '\\')
+		if at < 0 {
+			return append(plain, data...)
+		}
+		plain, data = append(plain, data[:at]...), data[at:]
+		if data[1] != 'u' {
+			plain, data = append(plain, data[:2]...), data[2:]
+			continue
+		}
+		switch unit, _ := strconv.ParseUint(string(data[2:6]), 16, 16); {
+		case unit == '\b':
+			plain = append(plain, `\b`...)
+		case unit == '\f':
+			plain = append(plain, `\f`...)
+		case unit < ' ' || unit == '"' || unit == '\\' || !utf8.ValidRune(rune(unit)):
+			plain = append(plain, data[:6]...)
+		default:
+			plain = utf8.AppendRune(plain, rune(unit))
+		}
+		data = data[6:]
+	}
+}
+
+func muster_endOfString(data []byte, start int) int {
+	for at := start + 1; at < len(data); at++ {
+		if data[at] == '"' {
+			return at
+		} else if data[at] == '\\' {
+			at++
+		}
+	}
+	return len(data)
+}
+
+func muster_endOfValue(data []byte, start int) int {
+	for at, depth := start, 0; at < len(data); at++ {
+		switch data[at] {
+		case '"':
+			at = muster_endOfString(data, at)
+		case '[', '{':
+			depth++
+		case ']', '}':
+			if depth--; depth < 0 {
+				return at
+			}
+		case ',':
+			if depth == 0 {
+				return at
+			}
+		}
+	}
+	return len(data)
+}
+
+func muster_itemsOf(array []byte) (items []json.RawMessage) {
+	for start := 1; start < len(array)-1; {
+		end := muster_endOfValue(array, start)
+		items, start = append(items, array[start:end:end]), end+1
+	}
+	return items
+}
+
+type muster_lifted []json.RawMessage
+
+func muster_lift(data []byte, name string, depth int) (rest []byte, values muster_lifted) {
+	copied := 0
+	for at := 0; at < len(data); at++ {
+		switch data[at] {
+		case '[', '{':
+			depth--
+		case ']', '}':
+			depth++
+		case '"':
+			start := at + 1
+			at = muster_endOfString(data, at)
+			if depth != 0 || string(data[start:at]) != name || !bytes.HasPrefix(data[at:], []byte(`":`)) {
+				continue
+			}
+			start = at + len(`":`)
+			end := muster_endOfValue(data, start)
+			rest = strconv.AppendInt(append(rest, data[copied:start]...), int64(len(values)), 10)
+			values = append(values, bytes.TrimSpace(data[start:end:end]))
+			copied, at = end, end-1
+		}
+	}
+	return append(rest, data[copied:]...), values
+}
+
+func (values muster_lifted) restore(field *json.RawMessage) {
+	if index, err := strconv.Atoi(string(*field)); err == nil && uint(index) < uint(len(values)) {
+		*field = values[index]
+	}
 }
 
 type muster_Condition muster_Fields
@@ -10576,6 +10840,37 @@ func (p *muster_peer) isSilentFor(duration time.Duration) bool {
 	return !p.silentSince.IsZero() && time.Since(p.silentSince) > duration
 }
 
+type muster_publisher struct {
+	mutex   sync.Mutex           // guards the fields below
+	batches []*muster_eventBatch // unanswered, in order
+	bytes   int
+	failure *muster_Error // the first since the last flush
+	lost    int
+}
+
+type muster_eventBatch struct {
+	session  *muster_session
+	events   []muster_queuedEvent
+	bytes    int
+	isSent   bool
+	answered chan struct{}
+}
+
+type muster_queuedEvent struct {
+	topic string
+	body  muster_encoded
+}
+
+func (p *muster_publisher) fail(failure *muster_Error, count int) {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	// The one error of a flush must not call a repeat safe unless it is for every event.
+	if p.failure == nil || muster_InDoubt(failure) && !muster_InDoubt(p.failure) {
+		p.failure = failure
+	}
+	p.lost += count
+}
+
 const (
 	muster_queueService = "muster.queue"
 	muster_batchJobs    = 1000             // the most in one request, and that one consumer holds
@@ -10591,16 +10886,20 @@ type muster_Queue struct {
 func (c *muster_Client) Queue(name string) muster_Queue { return muster_Queue{name, c} }
 
 func (q muster_Queue) Put(ctx context.Context, job muster_NewJob) (muster_EnqueuedJob, error) {
-	jobs, err := q.PutMany(ctx, []muster_NewJob{job})
+	fields := muster_jobFields([]muster_NewJob{job}, nil)[0]
+	if job.ID != "" { // In PostgreSQL it may wait for a transaction, and would hold up the others.
+		return q.putOne(ctx, fields)
+	}
+	data, err := muster_marshal(fields)
 	if err != nil {
 		return muster_EnqueuedJob{}, err
 	}
-	return jobs[0], nil
+	return q.client.session().puts.put(ctx, q, data)
 }
 
-func (q muster_Queue) PutMany(ctx context.Context, jobs []muster_NewJob) ([]muster_EnqueuedJob, error) {
-	reply, err := muster_As[struct{ Jobs []muster_EnqueuedJob }](q.ask(ctx, "put", muster_Fields{"jobs": muster_jobFields(jobs, nil)}))
-	return reply.Jobs, err
+func (q muster_Queue) putOne(ctx context.Context, job any) (muster_EnqueuedJob, error) {
+	reply, err := muster_As[struct{ Jobs [1]muster_EnqueuedJob }](q.ask(ctx, "put", muster_Fields{"jobs": []any{job}}))
+	return reply.Jobs[0], err
 }
 
 func (q muster_Queue) Peek(ctx context.Context, state string, limit int, after string) (muster_JobPage, error) {
@@ -10768,6 +11067,7 @@ type muster_session struct {
 	sequences         *muster_sequences
 	stall             muster_stallMeter
 	routes            muster_routes
+	puts              muster_sharedPuts
 }
 
 type muster_stateRequest struct {
@@ -10776,6 +11076,8 @@ type muster_stateRequest struct {
 	wait        time.Duration // how long the member may hold it
 	traceparent string        // optional
 }
+
+type muster_doubtKey struct{}
 
 func (s *muster_session) request(ctx context.Context, r muster_stateRequest) (json.RawMessage, error) {
 	inDoubt := false
@@ -10794,6 +11096,9 @@ func (s *muster_session) request(ctx context.Context, r muster_stateRequest) (js
 			return nil, err // The request could not be encoded.
 		}
 		inDoubt = inDoubt || muster_InDoubt(err)
+		if wasInDoubt, ok := ctx.Value(muster_doubtKey{}).(*bool); ok {
+			*wasInDoubt = inDoubt
+		}
 		failure := muster_findError(err)
 		if failure.Retryable {
 			if muster_sleep(ctx, backoff) {
@@ -10841,6 +11146,9 @@ func (s *muster_session) attempt(ctx context.Context, r muster_stateRequest) (js
 }
 
 func muster_refusalIn(reply json.RawMessage) error {
+	if bytes.HasPrefix(reply, []byte(`{"ok":true`)) {
+		return nil
+	}
 	answer, err := muster_As[struct{ Error *muster_Error }](reply, nil)
 	if answer.Error != nil {
 		return answer.Error
@@ -10851,6 +11159,205 @@ func muster_refusalIn(reply json.RawMessage) error {
 func muster_isForgotten(err error) bool {
 	code := muster_Code(err)
 	return (code == "SESSION_EXPIRED" || code == "STALE_SEQUENCE") && !muster_InDoubt(err)
+}
+
+const (
+	muster_batchBytes  = 524_288 // of the settlements in one request, unless the first alone is larger
+	muster_resultBytes = 65_536  // a larger result is refused, and with it the whole request
+)
+
+type muster_settlement struct {
+	token string
+	data  muster_encoded
+	err   error
+	done  chan struct{} // closed once err is set
+}
+
+type muster_settlements struct {
+	mutex      sync.Mutex // guards the fields below
+	waiting    []*muster_settlement
+	unanswered map[*muster_settlement]bool
+	isTakeDue  bool // takeJobs is not waiting for jobs, so it takes as soon as a slot is free
+	isSending  bool
+}
+
+func (c *muster_consumer) settle(fields muster_Fields, freeSlot func() bool) error {
+	data, err := muster_marshal(fields)
+	if err != nil {
+		return err
+	}
+	s := &muster_settlement{token: fields["token"].(string), data: data, done: make(chan struct{})}
+	c.updateSettlements(func(all *muster_settlements) (mustSend bool) {
+		all.waiting, all.unanswered[s] = append(all.waiting, s), true
+		return !all.isTakeDue || freeSlot == nil || len(data) > muster_resultBytes || !freeSlot()
+	})
+	<-s.done
+	c.updateSettlements(func(all *muster_settlements) bool { delete(all.unanswered, s); return false })
+	return s.err
+}
+
+func (c *muster_consumer) updateSettlements(change func(*muster_settlements) (mustSend bool)) {
+	all := &c.settlements
+	all.mutex.Lock()
+	defer all.mutex.Unlock()
+	if change(all) && len(all.waiting) > 0 && !all.isSending {
+		all.isSending = true
+		go func(batch []*muster_settlement) {
+			c.sendSettlements(batch)
+			c.updateSettlements(func(all *muster_settlements) bool { all.isSending = false; return true })
+		}(all.nextBatch())
+	}
+}
+
+func (all *muster_settlements) nextBatch() (batch []*muster_settlement) {
+	count := 0
+	for bytes := 0; count < len(all.waiting) && count < muster_batchJobs && bytes < muster_batchBytes; count++ {
+		bytes += len(all.waiting[count].data)
+	}
+	batch, all.waiting = all.waiting[:count:count], append([]*muster_settlement(nil), all.waiting[count:]...)
+	return batch
+}
+
+func (c *muster_consumer) sendSettlements(batch []*muster_settlement) {
+	request := muster_Fields{"op": "settle", "settle": muster_settleField(batch)}
+	reply, err := muster_As[struct{ Refused map[string]*muster_Error }](c.send(c.open, request))
+	if err == nil || len(batch) == 1 {
+		muster_answerSettlements(batch, reply.Refused, err)
+		return
+	}
+	for at := range batch { // One that is invalid must not fail the others.
+		c.sendSettlements(batch[at : at+1])
+	}
+}
+
+func (c *muster_consumer) awaitSettlements(ctx context.Context) {
+	var earlier []*muster_settlement
+	c.updateSettlements(func(all *muster_settlements) bool {
+		for s := range all.unanswered {
+			earlier = append(earlier, s)
+		}
+		return true
+	})
+	for _, s := range earlier {
+		select {
+		case <-s.done:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func muster_settleField(batch []*muster_settlement) []any {
+	items := make([]any, len(batch))
+	for at, s := range batch {
+		items[at] = s.data
+	}
+	return items
+}
+
+func muster_answerSettlements(batch []*muster_settlement, refused map[string]*muster_Error, err error) {
+	for _, s := range batch {
+		if s.err = err; refused[s.token] != nil {
+			s.err = refused[s.token]
+		}
+		close(s.done)
+	}
+}
+
+const (
+	muster_sharedJobs  = 32     // in one request: enough to share its cost, and few enough to overlap with the next
+	muster_sharedBytes = 65_536 // of those jobs, unless the first alone is larger
+)
+
+type muster_sharedPuts struct {
+	mutex  sync.Mutex // guards the fields below, and the jobs of an open batch
+	open   map[muster_putKey]*muster_putBatch
+	active int // calls of put
+}
+
+type muster_putKey struct {
+	queue, traceparent string
+	done               <-chan struct{} // of their contexts, so that they also give up together
+}
+
+type muster_putBatch struct {
+	jobs     []any
+	bytes    int
+	answered chan struct{} // closed once the fields below are set
+	enqueued []muster_EnqueuedJob
+	errors   []error
+}
+
+func (p *muster_sharedPuts) put(ctx context.Context, q muster_Queue, job muster_encoded) (muster_EnqueuedJob, error) {
+	key := muster_putKey{q.Name, muster_jobTrace(ctx), ctx.Done()}
+	batch, index, hasCompany := p.join(key, job)
+	if index == 0 {
+		if hasCompany {
+			runtime.Gosched() // Goroutines that the same answer has woken may join.
+		}
+		p.locked(func() {
+			if p.open[key] == batch {
+				delete(p.open, key)
+			}
+		})
+		batch.send(ctx, q)
+	}
+	<-batch.answered
+	defer p.locked(func() { p.active-- })
+	if batch.enqueued == nil {
+		return q.putOne(ctx, job)
+	}
+	return batch.enqueued[index], batch.errors[index]
+}
+
+func (p *muster_sharedPuts) locked(change func()) {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	change()
+}
+
+func (p *muster_sharedPuts) join(key muster_putKey, job muster_encoded) (batch *muster_putBatch, index int, hasCompany bool) {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	if p.open == nil {
+		p.open = map[muster_putKey]*muster_putBatch{}
+	}
+	batch = p.open[key]
+	if batch == nil || len(batch.jobs) == muster_sharedJobs || batch.bytes+len(job) > muster_sharedBytes {
+		batch = &muster_putBatch{answered: make(chan struct{})}
+		p.open[key] = batch
+	}
+	batch.jobs, batch.bytes = append(batch.jobs, job), batch.bytes+len(job)
+	p.active++
+	return batch, len(batch.jobs) - 1, p.active > 1
+}
+
+func (b *muster_putBatch) send(ctx context.Context, q muster_Queue) {
+	defer close(b.answered)
+	if len(b.jobs) == 1 {
+		return
+	}
+	var wasInDoubt bool
+	reply, err := muster_As[struct {
+		Jobs    []muster_EnqueuedJob
+		Refused map[int]*muster_Error
+	}](q.ask(context.WithValue(ctx, muster_doubtKey{}, &wasInDoubt), "put", muster_Fields{"jobs": b.jobs, "each": true}))
+	if muster_isInvalid(err) {
+		return
+	}
+	b.enqueued, b.errors = make([]muster_EnqueuedJob, len(b.jobs)), make([]error, len(b.jobs))
+	for at := range b.jobs {
+		switch refusal := reply.Refused[at]; {
+		case err != nil:
+			failure := *muster_findError(err) // Each caller may change its own copy.
+			b.errors[at] = &failure
+		case refusal != nil && wasInDoubt: // The unanswered attempt may yet store it.
+			b.errors[at] = refusal.withDoubt()
+		case refusal != nil:
+			b.errors[at] = refusal
+		default:
+			b.enqueued[at], reply.Jobs = reply.Jobs[0], reply.Jobs[1:]
+		}
+	}
 }
 
 type muster_slots struct {
@@ -11626,7 +12133,7 @@ func (s *muster_ServerStream) Send(chunk any) error {
 	if s.peer != nil {
 		return s.muster_streamEnd.Send(chunk)
 	}
-	data, err := muster_encodeChunk(chunk)
+	data, err := muster_encodeValue(chunk, "chunk", muster_chunkBytes)
 	if err != nil {
 		return err
 	}
@@ -11751,15 +12258,18 @@ func (s *muster_Subscription) Next() (muster_TopicEvent, error) {
 func (s *muster_Subscription) Close() { s.cancel() }
 
 func (s *muster_Subscription) read() error {
+	chunk, err := s.stream.Recv()
+	chunk, arrays := muster_lift(chunk, "bodies", 2)
 	runs, err := muster_As[[]struct {
 		muster_TopicEvent
-		Bodies []json.RawMessage
-	}](s.stream.Recv())
+		Bodies json.RawMessage
+	}](chunk, err)
 	for _, run := range runs {
 		if run.Lost != 0 {
 			s.events = append(s.events, run.muster_TopicEvent)
 		}
-		for _, run.Body = range run.Bodies {
+		arrays.restore(&run.Bodies)
+		for _, run.Body = range muster_itemsOf(run.Bodies) {
 			s.events = append(s.events, run.muster_TopicEvent)
 		}
 	}
