@@ -19,7 +19,7 @@ import {
 } from "../../../lib/base/core/mod.ts";
 import { ReadScheduler } from "../../../lib/base/io/read_scheduler.ts";
 import { TimedParser } from "../../../lib/base/io/timed_parser.ts";
-import { FrameDecoder, FrameEncoder, type Mode } from "../../../lib/base/wire/mod.ts";
+import { carriedLine, FrameDecoder, FrameEncoder, type Mode } from "../../../lib/base/wire/mod.ts";
 import { respelledJson } from "../../../lib/base/wire/respelled_json.ts";
 import { jsonBytes, jsonEquals } from "../../../lib/cluster/state/store/mod.ts";
 import { anyCodePoint } from "../../support/any_code_point.ts";
@@ -158,6 +158,14 @@ Deno.test("carrying changes no message and no error, in frames, batches and line
     }
   });
   fc.assert(property, { seed: 131, numRuns: 1_000 });
+});
+
+Deno.test("a malformed number beside a large value is refused as usual", () => {
+  for (const number of ["1e+", "-1.5e-", "1e", "1.", "-", "01"]) {
+    const line = `{"type":"call","id":${number},"body":${PAD}}`;
+    assertEquals(read(frame(line), CARRIER), read(frame(line)));
+    assertEquals(carriedLine(line, CARRIER), undefined);
+  }
 });
 
 Deno.test("only large values at the declared paths stay encoded", () => {

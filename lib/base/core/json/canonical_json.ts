@@ -82,7 +82,7 @@ export class CanonicalScan {
   }
 
   /**
-   * Checks all but the long numbers, which `checkNumbers` must then accept.
+   * Checks the syntax, and every spelling except those of long numbers: see `checkNumbers`.
    *
    * @param levels how deep arrays and objects may nest.
    * @returns the whole value, of any size; `undefined` if it is refused.
@@ -230,6 +230,7 @@ export class CanonicalScan {
     } else if (isBelowOne && first > start) return REFUSED;
     if (bytes[at] === LOWER_E) {
       if (bytes[at + 1] !== PLUS && bytes[at + 1] !== MINUS) return REFUSED;
+      if (!isDigit(bytes[at + 2] as number)) return REFUSED;
       at = endOfDigits(bytes, at + 2);
     } else if (at - first <= SAFE_DIGITS) return at;
     this.#longNumbers.push(start, at);
