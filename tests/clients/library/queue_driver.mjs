@@ -13,6 +13,7 @@ export function queueOperations(cluster) {
     if (body === "fail") throw new Error("boom".repeat(500_000));
     if (body === "reject") throw Object.assign(new Error("boom"), { code: "REJECT" });
     if (body === "steps") {
+      await job.progress("begun");
       const first = await job.step("first", () => attempt);
       return attempt === 1 ? job.fail() : [first, await job.step("second", () => attempt)];
     }

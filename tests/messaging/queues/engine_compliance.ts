@@ -162,6 +162,17 @@ const CASES: Record<string, (create: Create) => Promise<void>> = {
     assertEquals((await broken.take()).length, 10);
   },
 
+  async "a take that follows a failure at once does not get that job back"(create) {
+    const q = await create();
+    const [broken, healthy] = [await q.open(), await q.open()];
+    await q.put(...numbered(3));
+    await healthy.take(1);
+    const [first, second] = await broken.take(2);
+    await q.settle(first, "fail");
+    const [, taken] = await Promise.all([q.settle(second, "fail"), broken.take(1)]);
+    assertEquals(bodies(taken), []);
+  },
+
   async "priority comes first, but a key keeps its order across retries"(create) {
     const q = await create({ backoffMs: HOUR });
     await q.put({ body: "k1", key: "k" }, { body: "low" }, { body: "k2", key: "k", priority: 9 }, {

@@ -1,5 +1,4 @@
 import { type Clock, type Millis, setNewest } from "../../../base/core/mod.ts";
-import { CommandError } from "../../../cluster/state/store/mod.ts";
 import {
   ACTIVE_CONSUMER_MS,
   FAILING_STREAK,
@@ -81,9 +80,9 @@ export class ConsumerHealth {
     if (!hasSuccess && (failed.length > 0 || this.restMs(consumer) > 0)) return { max: 0 };
     const isFailing = !hasSuccess && health.failures >= FAILING_STREAK;
     const serials = this.#retriesToAvoid(consumer, isFailing, now);
-    for (const { token } of failed) {
-      const hold = this.#queue.deliveries.held(token, undefined);
-      if (!(hold instanceof CommandError)) serials.push(hold.serial);
+    // It may have failed a job that it holds, with this take or in an entry that is not yet applied.
+    if (failed.length + health.failures > 0) {
+      for (const { serial } of consumer.holds.values()) serials.push(serial);
     }
     if (!isFailing && serials.length === 0) return { max };
     if (isFailing) health.restsSince = this.#clock.now();
