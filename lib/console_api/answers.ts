@@ -1,4 +1,4 @@
-import { type ClusterError, type ErrorCode, isInDoubt } from "../base/core/mod.ts";
+import { type ClusterError, encodeJson, type ErrorCode, isInDoubt } from "../base/core/mod.ts";
 
 /** Statuses that invite a retry. */
 const RETRYABLE_STATUSES: ReadonlySet<number> = new Set([429, 503]);
@@ -32,7 +32,7 @@ export function jsonAnswer(
   status = 200,
   headers?: Readonly<Record<string, string>>,
 ): Response {
-  return answer(`${JSON.stringify(document)}\n`, "application/json", status, headers);
+  return answer(`${encodeJson(document)}\n`, "application/json", status, headers);
 }
 
 /**

@@ -1,10 +1,10 @@
-import { type Clock, type Json, onAbort, type Timer } from "../base/core/mod.ts";
+import { type Clock, encodeJson, type Json, onAbort, type Timer } from "../base/core/mod.ts";
 import { readFed, type Stream } from "../base/streams/mod.ts";
 import { failureOf } from "../base/wire/mod.ts";
 import { STREAM_QUIET_MS } from "./limits.ts";
 import { acceptsSse, sseEvent, streamedAnswer } from "./streamed_answer.ts";
 
-const asLine = (kind: string, value: unknown): string => `${JSON.stringify({ [kind]: value })}\n`;
+const asLine = (kind: string, value: unknown): string => `${encodeJson({ [kind]: value })}\n`;
 
 /**
  * Answers with a stream's chunks and then its result or error, as NDJSON or server-sent events. The

@@ -3,6 +3,7 @@ import { Hono } from "npm:hono@5.0.3/tiny";
 import type { Client } from "../messaging/client/mod.ts";
 import { type MembersDocument, membersDocument } from "../messaging/client/surveys/mod.ts";
 import { type Clock, ClusterError, messageOf, VERSION } from "../base/core/mod.ts";
+import { WHOLE_BODY } from "../base/rpc/mod.ts";
 import { type EventSink, readMembersView } from "../base/wire/mod.ts";
 import { logActions } from "./action_log.ts";
 import { addAppRoutes } from "./app_routes.ts";
@@ -67,7 +68,9 @@ export class Gateway {
   constructor(sources: GatewaySources) {
     this.#sources = sources;
     const app = this.#app;
-    app.use(setHeadLength);
+    app.use((context, next) =>
+      context.req.raw.method === "HEAD" ? setHeadLength(context, next) : next()
+    );
     const { lagMs, readiness } = sources;
     if (lagMs !== undefined && readiness !== undefined) {
       app.get("/livez", ({ req }) => this.#live(lagMs(), req.query("verbose") !== undefined));
@@ -212,8 +215,8 @@ export class Gateway {
 /** Gives a HEAD response the length of the body that Hono is about to drop (RFC 9110, 8.6). */
 async function setHeadLength(context: Context, next: Next): Promise<void> {
   await next();
-  const { req, res } = context;
-  if (req.raw.method !== "HEAD" || res.body === null) return;
+  const { res } = context;
+  if (res.body === null) return;
   if (res.headers.get("content-type") === "text/event-stream") await res.body.cancel();
   else res.headers.set("Content-Length", String((await res.bytes()).length));
 }
@@ -247,7 +250,8 @@ function addCallRoute(app: Hono<WithCaller>, clock: Clock): void {
     }
     const request = {
       service: restOf(req.url, `${CALL}/`),
-      body: (lines ? (await lines.next()).value : await jsonOf(req.raw, clock)) ?? null,
+      body: (lines ? (await lines.next()).value : await jsonOf(req.raw, clock, WHOLE_BODY)) ?? null,
+      carried: WHOLE_BODY,
       node,
       key,
       idempotent: booleanField("idempotent", idempotent) || undefined,
@@ -259,7 +263,10 @@ function addCallRoute(app: Hono<WithCaller>, clock: Clock): void {
     const { client } = caller;
     if (!isStream) return jsonAnswer(await client.call({ ...request, signal: req.raw.signal }));
     const idleMs = idle === undefined ? undefined : idle === "0" ? 0 : durationIn("idle", idle);
-    const opened: Stream = openStream({ ...request, idleMs }, (all) => client.call(all));
+    const opened: Stream = openStream({ ...request, idleMs }, (all) => {
+      all.pipe.readsCarried = true;
+      return client.call(all);
+    });
     return await streamAnswer(req.raw, opened, lines, clock);
   });
 }

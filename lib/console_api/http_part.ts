@@ -6,8 +6,10 @@ import {
   formatAddress,
   isLoopback,
   type JsonObject,
+  type Link,
   LoopLag,
   messageOf,
+  type Network,
   type NodeId,
   parseTypedAddress,
 } from "../base/core/mod.ts";
@@ -22,12 +24,15 @@ import { ClientPool } from "./client_pool.ts";
 import { EventLog } from "./event_log.ts";
 import { Gateway } from "./gateway.ts";
 import { History } from "./history.ts";
+import { inProcessDial } from "./in_process_link.ts";
 import { LiveFeeds } from "./live_feeds.ts";
 import { Readiness, type ReadyParts } from "./readiness.ts";
 import { RequestGuard } from "./request_guard.ts";
 
 /** The node's parts that the gateway uses. */
 interface HttpParts extends ReadyParts {
+  /** Admits the gateway's connections, like those of any client. */
+  readonly acceptor: { receive(link: Link): void };
   /** Validates tokens. */
   readonly access: Pick<AccessPolicy, "checkToken">;
   /** The members whose metrics the history samples. */
@@ -52,8 +57,8 @@ export interface HttpWorld {
     handle: (request: Request, ends: () => ConnectionEnds) => Response | Promise<Response>,
     portFlag?: string,
   ): HttpListener;
-  /** Connects to this node with the token. */
-  connect(node: Address, token: string | undefined): Promise<Client>;
+  /** Connects to this node with the token, through `dial`. */
+  connect(node: Address, token: string | undefined, dial: Network["dial"]): Promise<Client>;
 }
 
 /** The part that serves the web console and the HTTP API. */
@@ -81,9 +86,11 @@ export class HttpPart implements Part {
     this.#world = world;
     this.#log = new EventLog(ids.next());
     this.#feeds = new LiveFeeds(clock, this.#log);
+    const isSecured = node.options.certified !== undefined;
+    const dial = inProcessDial((link) => parts.acceptor.receive(link), isSecured);
     this.#clients = new ClientPool(
       clock,
-      (token) => world.connect(node.local.ownAddress.local, token),
+      (token) => world.connect(node.local.ownAddress.local, token, dial),
       (client) => this.#feeds.isWatched(client),
       async (token) => void await parts.access.checkToken(token),
     );

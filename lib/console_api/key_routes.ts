@@ -1,6 +1,7 @@
 import type { Hono } from "npm:hono@5.0.3/tiny";
 import { askState, entryView } from "../messaging/client/mod.ts";
 import {
+  type CarriedPaths,
   type Clock,
   ClusterError,
   type Json,
@@ -10,6 +11,7 @@ import {
   parseDuration,
   WATCH_POLL_MS,
 } from "../base/core/mod.ts";
+import { WHOLE_BODY } from "../base/rpc/mod.ts";
 import {
   type CompareAndSetResult,
   type DeleteResult,
@@ -30,6 +32,12 @@ export interface WithCaller {
 }
 
 const KEYS = "/api/v1/kv";
+/** Where replies have stored values, which the routes only pass on. */
+const VALUES: CarriedPaths = [
+  "body.result.entry.value",
+  "body.result.entries[].value",
+  "body.events[].value",
+];
 
 /** Adds the key-value routes, which mirror `muster kv`. */
 export function addKeyRoutes(app: Hono<WithCaller>, clock: Clock): void {
@@ -44,7 +52,7 @@ export function addKeyRoutes(app: Hono<WithCaller>, clock: Clock): void {
         ...readingOf(req.query()),
         ...(after === undefined ? {} : { after }),
         ...(limit === undefined ? {} : { limit: integerField("limit", limit) }),
-      });
+      }, VALUES);
       return jsonAnswer({ revision, entries: result.entries.map(entryView), more: result.more });
     },
   );
@@ -64,7 +72,7 @@ export function addKeyRoutes(app: Hono<WithCaller>, clock: Clock): void {
   app.get(`${KEYS}/*`, taking("revision", "stale", "wait"), async ({ req, var: { caller } }) => {
     const key = keyOf(req.url);
     const request = { op: "get", key, ...readingOf(req.query()) } as const;
-    const read = () => askState<{ entry: KeyValue | null }>(caller, request);
+    const read = () => askState<{ entry: KeyValue | null }>(caller, request, VALUES);
     const known = revisionIn(req.header("if-none-match"));
     const waitMs = waitIn(req.query("wait"));
     let { revision, result: { entry } } = await read();
@@ -83,7 +91,7 @@ export function addKeyRoutes(app: Hono<WithCaller>, clock: Clock): void {
   app.put(`${KEYS}/*`, taking(), async ({ req, var: { caller } }) => {
     const key = keyOf(req.url);
     const expect = expectedBy(req.raw.headers);
-    const value = await jsonOf(req.raw, clock);
+    const value = await jsonOf(req.raw, clock, WHOLE_BODY);
     if (value === undefined) {
       throw new ClusterError(
         "BAD_REQUEST",
@@ -140,7 +148,7 @@ async function swapped(
   const { revision, result: { succeeded, entry } } = await askState<CompareAndSetResult>(caller, {
     op: "apply",
     command: { type: "cas", key, expect, value },
-  });
+  }, VALUES);
   const view: JsonObject | null = entry === null ? null : entryView(entry);
   const headers = entry === null ? undefined : { ETag: `"${entry.modRevision}"` };
   return jsonAnswer({ succeeded, revision, entry: view }, succeeded ? 200 : 412, headers);
@@ -197,5 +205,5 @@ async function changeOf(
 ): Promise<void> {
   const body: Json = { op: "watch", key, fromRevision, waitMs };
   const wait = { service: KEY_VALUE_SERVICE, body, timeoutMs: timeoutMs + waitMs, signal };
-  await client.call(wait);
+  await client.call({ ...wait, carried: VALUES });
 }

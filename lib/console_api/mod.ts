@@ -31,7 +31,7 @@
  * | routes from the tables of operations       | `operation_routes.ts`, `openapi.ts` |
  * | a job's timeline, within a size limit      | `job_report.ts`                 |
  * | CSRF and DNS rebinding protection          | `request_guard.ts`              |
- * | a connection to the node for each token    | `client_pool.ts`                |
+ * | a connection to the node for each token    | `client_pool.ts`, `in_process_link.ts` |
  * | unknown paths and methods                  | `known_routes.ts`               |
  * | query parameters                           | `query_fields.ts`               |
  * | bodies, responses and error statuses       | `request_body.ts`, `answers.ts` |

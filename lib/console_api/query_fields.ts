@@ -17,18 +17,19 @@ const COMPARED = 100;
  * drop a limit that the caller relies on.
  */
 export function taking(...known: readonly string[]): MiddlewareHandler {
-  return async ({ req }, next) => {
-    checkEncoding(req.url);
-    const fault = fieldsFault(new URL(req.url).searchParams, known);
+  return ({ req: { url } }, next) => {
+    // URL parsers cut at `#` and repair bad escapes, either of which would name another key.
+    if (url.includes("#")) throw new ClusterError("BAD_REQUEST", 'Write "#" in a URL as %23');
+    if (!url.includes("?")) return next();
+    const { search, searchParams } = new URL(url);
+    checkEncoding(search);
+    const fault = fieldsFault(searchParams, known);
     if (fault !== undefined) throw fault;
-    await next();
+    return next();
   };
 }
 
-/** URL parsers cut at `#` and repair bad escapes, either of which would name another key. */
-function checkEncoding(url: string): void {
-  if (url.includes("#")) throw new ClusterError("BAD_REQUEST", 'Write "#" in a URL as %23');
-  const { search } = new URL(url);
+function checkEncoding(search: string): void {
   try {
     decodeURIComponent(search);
   } catch (cause) {

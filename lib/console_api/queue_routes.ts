@@ -1,6 +1,7 @@
 import type { Context } from "npm:hono@5.0.3";
 import type { Hono } from "npm:hono@5.0.3/tiny";
 import {
+  type CarriedPaths,
   type Clock,
   ClusterError,
   isJsonObject,
@@ -11,7 +12,9 @@ import {
   readListing,
 } from "../base/core/mod.ts";
 import { fieldsOf } from "../base/core/shapes/mod.ts";
+import { WHOLE_BODY } from "../base/rpc/mod.ts";
 import {
+  carriedOfRequest,
   type EnqueuedJob,
   MAX_WAIT_MS,
   parseQueueRequest,
@@ -34,6 +37,10 @@ import {
 import { booleanField, integerField, taking } from "./query_fields.ts";
 import { jsonOf } from "./request_body.ts";
 
+/** Where requests and replies have jobs' bodies and results, which the routes only pass on. */
+const IN_REQUESTS: CarriedPaths = carriedOfRequest("body");
+const IN_REPLIES: CarriedPaths = ["body.jobs[]", "body.jobs[].body", "body.body", "body.result"];
+
 /** Adds the routes for queues, jobs and schedules. Each is one request of the queue protocol. */
 export function addQueueRoutes(app: Hono<WithCaller>, clock: Clock): void {
   const add = (route: Route, handler: (context: Context<WithCaller>) => Promise<Response>) =>
@@ -41,16 +48,18 @@ export function addQueueRoutes(app: Hono<WithCaller>, clock: Clock): void {
   for (const route of QUEUE_ROUTES) {
     const { method, operation: { listing } } = route;
     const op = route.op as QueueOp;
+    const isOptions = method === "PUT" || method === "PATCH";
     add(route, async (context) => {
       if (listing !== undefined) {
         return jsonAnswer(await readListing(listing, (page) => execute(context, op, page)));
       }
-      const body = await jsonOf(context.req.raw, clock) ?? {};
-      const fields = method === "PUT" || method === "PATCH" ? { options: body } : body;
+      const body = await jsonOf(context.req.raw, clock, isOptions ? [] : IN_REQUESTS) ?? {};
+      const fields = isOptions ? { options: body } : body;
       if (!isJsonObject(fields)) {
         throw new ClusterError("BAD_REQUEST", "The body must be an object");
       }
-      return jsonAnswer(await execute(context, op, { ...fields, ...queryOf(context, route) }));
+      const request = { ...fields, ...queryOf(context, route) };
+      return jsonAnswer(await execute(context, op, request, context.req.param(), IN_REPLIES));
     });
   }
   add(JOB_REPORT, async (context) => {
@@ -60,7 +69,7 @@ export function addQueueRoutes(app: Hono<WithCaller>, clock: Clock): void {
     );
   });
   add(PUT_JOB, async (context) => {
-    const body = await jsonOf(context.req.raw, clock);
+    const body = await jsonOf(context.req.raw, clock, WHOLE_BODY);
     if (body === undefined) {
       throw new ClusterError(
         "BAD_REQUEST",
@@ -101,6 +110,7 @@ async function execute<Op extends QueueOp>(
   op: Op,
   fields: object,
   parameters: object = req.param(),
+  carried?: CarriedPaths,
 ): Promise<QueueReply<Op>> {
   const request = parseQueueRequest(requestOf(op, parameters, fields));
   // The master's address is of no use to an HTTP client.
@@ -110,6 +120,7 @@ async function execute<Op extends QueueOp>(
     timeoutMs: caller.timeoutMs + waitOf(request),
     traceparent: caller.traceparent,
     signal: req.raw.signal,
+    carried,
   }) as JsonObject;
   return reply as QueueReply<Op>;
 }

@@ -1,13 +1,30 @@
-import { type Clock, ClusterError, type Json, lossIn, messageOf } from "../base/core/mod.ts";
+import {
+  type CarriedPaths,
+  type Clock,
+  ClusterError,
+  decodeUtf8,
+  type Json,
+  lossIn,
+  messageOf,
+} from "../base/core/mod.ts";
+import { carriedBody } from "../base/wire/mod.ts";
 import { HTTP_BODY_BYTES, HTTP_BODY_MS } from "./limits.ts";
 
 /**
  * Parses a request's JSON body; `undefined` if it is empty.
  *
+ * @param carried where large values may stay `EncodedJson`; `body` is the whole.
  * @throws {ClusterError} `TOO_LARGE`, `TIMEOUT`, or `BAD_REQUEST` if invalid or lossy to parse.
  */
-export async function jsonOf(request: Request, clock: Clock): Promise<Json | undefined> {
-  const text = await textOf(request, clock);
+export async function jsonOf(
+  request: Request,
+  clock: Clock,
+  carried: CarriedPaths = [],
+): Promise<Json | undefined> {
+  const bytes = await bytesOf(request, clock);
+  const checked = carriedBody(bytes, carried);
+  if (checked !== undefined) return checked;
+  const text = textOf(bytes);
   return text === "" ? undefined : parse(text, "body");
 }
 
@@ -63,44 +80,51 @@ function parse(text: string, what: string): Json {
   }
 }
 
-async function textOf({ headers, body }: Request, clock: Clock): Promise<string> {
-  // Refuse a body declared as too large without reading it.
-  if (Number(headers.get("content-length")) > HTTP_BODY_BYTES) throw tooLarge();
-  if (body === null) return "";
-  const bytes = await bytesOf(body, clock);
-  try {
-    return new TextDecoder("utf-8", { fatal: true }).decode(bytes);
-  } catch (error) {
-    throw new ClusterError("BAD_REQUEST", "Invalid body: it is not UTF-8", { cause: error });
-  }
+function textOf(bytes: Uint8Array): string {
+  const text = decodeUtf8(bytes);
+  if (text === undefined) throw new ClusterError("BAD_REQUEST", "Invalid body: it is not UTF-8");
+  return text.startsWith("\ufeff") ? text.slice(1) : text;
 }
 
 /** Reads a whole body, with a deadline so that a stalled one cannot hold its slot forever. */
-async function bytesOf(
-  body: ReadableStream<Uint8Array<ArrayBuffer>>,
-  clock: Clock,
-): Promise<Uint8Array> {
-  const reader = body.getReader();
-  let isLate = false;
+async function bytesOf(request: Request, clock: Clock): Promise<Uint8Array> {
+  const { headers } = request;
+  const length = headers.get("content-length");
+  // Refuse a body declared as too large without reading it.
+  if (Number(length) > HTTP_BODY_BYTES) throw tooLarge();
+  // The server ends a body at its declared length, and reads it far faster than a stream does.
+  const isBounded = length !== null && /^\d+$/.test(length) && !headers.has("transfer-encoding");
+  const reader = isBounded ? undefined : request.body?.getReader();
+  const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>();
   const timer = clock.setTimer(HTTP_BODY_MS, () => {
-    isLate = true;
-    // This ends the pending read.
-    void reader.cancel().catch(() => {});
+    reject(new ClusterError("TIMEOUT", `The body did not arrive within ${HTTP_BODY_MS / 1_000} s`));
   });
-  const chunks: Uint8Array<ArrayBuffer>[] = [];
-  let bytes = 0;
+  (reader === undefined ? request.bytes() : readWithinLimit(reader)).then(resolve, reject);
   try {
-    for (let next = await reader.read(); !next.done; next = await reader.read()) {
-      bytes += next.value.length;
-      if (bytes > HTTP_BODY_BYTES) throw tooLarge();
-      chunks.push(next.value);
-    }
+    return await promise;
   } finally {
     timer.cancel();
-    void reader.cancel().catch(() => {});
+    void reader?.cancel().catch(() => {});
   }
-  if (!isLate) return await new Blob(chunks).bytes();
-  throw new ClusterError("TIMEOUT", `The body did not arrive within ${HTTP_BODY_MS / 1_000} s`);
+}
+
+async function readWithinLimit(
+  reader: ReadableStreamDefaultReader<Uint8Array>,
+): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = [];
+  let bytes = 0;
+  for (let next = await reader.read(); !next.done; next = await reader.read()) {
+    bytes += next.value.length;
+    if (bytes > HTTP_BODY_BYTES) throw tooLarge();
+    chunks.push(next.value);
+  }
+  const whole = new Uint8Array(bytes);
+  let at = 0;
+  for (const chunk of chunks) {
+    whole.set(chunk, at);
+    at += chunk.length;
+  }
+  return whole;
 }
 
 function tooLarge(): ClusterError {

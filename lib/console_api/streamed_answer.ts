@@ -1,4 +1,4 @@
-import type { Clock, Millis, Timer } from "../base/core/mod.ts";
+import { type Clock, encodeJson, type Millis, type Timer } from "../base/core/mod.ts";
 import { answer } from "./answers.ts";
 import { STREAM_QUIET_MS } from "./limits.ts";
 
@@ -19,7 +19,7 @@ export function acceptsSse(headers: Headers): boolean {
 export function sseEvent(event: string | undefined, data: unknown, id?: string): string {
   const idLine = id === undefined ? "" : `id: ${id}\n`;
   const eventLine = event === undefined ? "" : `event: ${event}\n`;
-  return `${idLine}${eventLine}data: ${JSON.stringify(data)}\n\n`;
+  return `${idLine}${eventLine}data: ${encodeJson(data)}\n\n`;
 }
 
 /** What a streamed response is read from. */

@@ -1,7 +1,7 @@
 import type { Hono } from "npm:hono@5.0.3/tiny";
-import { type Clock, onAbort } from "../base/core/mod.ts";
+import { type CarriedPaths, type Clock, encodeJson, onAbort } from "../base/core/mod.ts";
 import { type Feed, openFeed } from "../messaging/pubsub/client/mod.ts";
-import { PUBLISH_SERVICE } from "../base/rpc/mod.ts";
+import { type OutgoingRequest, PUBLISH_SERVICE, WHOLE_BODY } from "../base/rpc/mod.ts";
 import { failureOf } from "../base/wire/mod.ts";
 import { jsonAnswer } from "./answers.ts";
 import type { WithCaller } from "./key_routes.ts";
@@ -9,6 +9,9 @@ import { API, PUBLISH, type Route, SUBSCRIBE } from "./operation_routes.ts";
 import { booleanField, durationIn, taking } from "./query_fields.ts";
 import { jsonOf, restOf } from "./request_body.ts";
 import { acceptsSse, type RecordSource, sseEvent, streamedAnswer } from "./streamed_answer.ts";
+
+/** Where a feed's chunks have the events' bodies. */
+const BODIES: CarriedPaths = ["body[].bodies[]"];
 
 /** The path of a route before its topic or pattern. */
 function prefixOf({ path }: Route): string {
@@ -20,7 +23,8 @@ export function addTopicRoutes(app: Hono<WithCaller>, clock: Clock): void {
   const [publish, subscribe] = [prefixOf(PUBLISH), prefixOf(SUBSCRIBE)];
   app.post(`${publish}*`, taking(...PUBLISH.query), async ({ req, var: { caller } }) => {
     const { wait, timeout } = req.query();
-    const event = { topic: restOf(req.url, publish), body: await jsonOf(req.raw, clock) ?? null };
+    const topic = restOf(req.url, publish);
+    const event = { topic, body: await jsonOf(req.raw, clock, WHOLE_BODY) ?? null };
     return jsonAnswer(
       await caller.client.call({
         service: PUBLISH_SERVICE,
@@ -40,8 +44,8 @@ export function addTopicRoutes(app: Hono<WithCaller>, clock: Clock): void {
     const abort = new AbortController();
     const stopListening = onAbort(req.raw.signal, () => abort.abort());
     if (req.raw.signal.aborted) abort.abort();
-    const feed = await openFeed(caller.client, { pattern, group }, abort.signal)
-      .finally(stopListening);
+    const call = (request: OutgoingRequest) => caller.client.call({ ...request, carried: BODIES });
+    const feed = await openFeed({ call }, { pattern, group }, abort.signal).finally(stopListening);
     return streamedAnswer(clock, isSse, recordsOf(feed, isSse, abort));
   });
 }
@@ -50,7 +54,7 @@ function recordsOf(feed: Feed, isSse: boolean, abort: AbortController): RecordSo
   const format = (record: object): string =>
     isSse
       ? sseEvent("topic" in record ? undefined : Object.keys(record)[0], record)
-      : `${JSON.stringify(record)}\n`;
+      : `${encodeJson(record)}\n`;
   return {
     first: format({ subscribed: feed.pattern }),
     async next() {

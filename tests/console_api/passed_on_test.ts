@@ -6,7 +6,7 @@ Deno.test("request parameters are passed on to the node", async () => {
   const asked: Record<string, unknown>[] = [];
   const client = {
     node: { id: "n1" },
-    call: ({ signal: _, traceparent: __, ...request }: Record<string, unknown>) => {
+    call: ({ signal: _, traceparent: __, carried: ___, ...request }: Record<string, unknown>) => {
       const said = Object.entries(request).filter(([, value]) => value !== undefined);
       asked.push(Object.fromEntries(said));
       return Promise.resolve({ ok: true, revision: 1, result: { entry: null, entries: [] } });

@@ -59,7 +59,7 @@ export class ChunkReader implements ChunkSink, AsyncIterableIterator<Json> {
     const { body, bytes } = this.#ready.pop() as Chunk;
     this.#consumed += bytes;
     if (this.#consumed - this.#flow.consumed >= CREDIT_STEP_BYTES) this.#credit();
-    return { done: false, value: parsedJson(body) };
+    return { done: false, value: this.#pipe.readsCarried ? body : parsedJson(body) };
   }
 
   /** It is its own iterator. */

@@ -53,6 +53,8 @@ export class Pipe {
   readonly idleMs: Millis;
   /** Set on the caller's node. */
   clock: Clock | undefined;
+  /** Whether its reader only passes chunks on, and so takes them as `EncodedJson` too. */
+  readsCarried = false;
   /** Why nothing can be sent any more; `undefined` while the pipe is open. */
   closedBy: ClusterError | undefined;
   /** Ends the call with an error, and cancels its handler. */

@@ -100,7 +100,7 @@ export class Acceptor {
       closed: () => this.#forget(link),
       message: (message, characters = 0) => {
         const { userCheck } = this.#gatekeeper;
-        if (!userCheck?.isOn) return receiveFirst(message, characters);
+        if (!userCheck?.isOn || link.isInProcess) return receiveFirst(message, characters);
         link.pause();
         userCheck.check(link, (refusal) => {
           link.resume();

@@ -5,6 +5,7 @@ import {
   type Carrier,
   EncodedJson,
   isJsonObject,
+  type Json,
   type LargeValue,
   type Message,
   MESSAGE_DEPTH,
@@ -23,6 +24,13 @@ const ENCODER = new TextEncoder();
 const PREFIX = new TextDecoder();
 
 type Parsed = Message | Message[];
+
+/** JSON that is canonical, unless `scan.checkNumbers` refuses it. */
+interface Scanned {
+  readonly bytes: Uint8Array;
+  readonly scan: CanonicalScan;
+  readonly root: LargeValue;
+}
 
 /** A value to carry, and the keys and indexes that lead to it from the frame's root. */
 interface Cut {
@@ -46,7 +54,7 @@ export function* parseCarrying(
   mayBatch: boolean,
   checksNumbers = true,
 ): Generator<void, Message | Message[]> {
-  const bytes = payload.at(-1) === NEWLINE ? payload.subarray(0, -1) : payload;
+  const bytes = withoutNewline(payload);
   try {
     const parsed = yield* parseAroundCuts(bytes, carrier, mayBatch, checksNumbers);
     if (parsed !== undefined) return parsed;
@@ -65,13 +73,45 @@ export function carriedLine(line: string, carrier: Carrier): Message | undefined
   if (line.length <= CARRIED_BYTES || !line.startsWith("{")) return undefined;
   try {
     const steps = parseAroundCuts(ENCODER.encode(line), carrier, false, false);
-    let step = steps.next();
-    while (!step.done) step = steps.next();
-    return step.value as Message | undefined;
+    return finish(steps) as Message | undefined;
   } catch (error) {
     if (error instanceof WireError) return undefined;
     throw error;
   }
+}
+
+/**
+ * Checks and parses a body that came without a message, in one step. `paths` start at `body`. If it
+ * has no values to carry, the result is `undefined`, and it must be parsed and checked as usual.
+ */
+export function carriedBody(payload: Uint8Array, paths: CarriedPaths): Json | undefined {
+  if (payload.length <= CARRIED_BYTES || paths.length === 0) return undefined;
+  const canonical = canonicalOf(withoutNewline(payload), MESSAGE_DEPTH);
+  if (canonical === undefined) return undefined;
+  const { bytes, scan, root } = canonical;
+  const whole: Cut = { value: root, steps: ["body"] };
+  const cuts = paths.includes("body") ? [whole] : [];
+  try {
+    if (cuts.length === 0) findCuts(bytes, whole, "body", paths, cuts);
+    if (cuts.length === 0 || !finish(scan.checkNumbers())) return undefined;
+    const body: Json = JSON.parse(textWithout(bytes, root, cuts.map(({ value }) => value)));
+    const message = { type: "call", body };
+    for (const cut of cuts) insert(bytes, cut, message);
+    return message.body;
+  } catch (error) {
+    if (error instanceof WireError) return undefined;
+    throw error;
+  }
+}
+
+function finish<Result>(steps: Generator<void, Result>): Result {
+  let step = steps.next();
+  while (!step.done) step = steps.next();
+  return step.value;
+}
+
+function withoutNewline(payload: Uint8Array): Uint8Array {
+  return payload.at(-1) === NEWLINE ? payload.subarray(0, -1) : payload;
 }
 
 function* parseText(
@@ -100,7 +140,7 @@ function* parseAroundCuts(
   if (type !== undefined && !carrier.carries(type)) return undefined;
   const isBatch = given[0] === OPENING_BRACKET;
   const levels = isBatch ? MESSAGE_DEPTH + 1 : MESSAGE_DEPTH;
-  const canonical = scanned(given, levels) ?? scanned(respelledJson(given), levels);
+  const canonical = canonicalOf(given, levels);
   if (canonical === undefined) return undefined;
   const { bytes, scan, root } = canonical;
   const cuts: Cut[] = [];
@@ -117,10 +157,11 @@ function* parseAroundCuts(
   return parsed;
 }
 
-function scanned(
-  bytes: Uint8Array | undefined,
-  levels: number,
-): { bytes: Uint8Array; scan: CanonicalScan; root: LargeValue } | undefined {
+function canonicalOf(bytes: Uint8Array, levels: number): Scanned | undefined {
+  return scanned(bytes, levels) ?? scanned(respelledJson(bytes), levels);
+}
+
+function scanned(bytes: Uint8Array | undefined, levels: number): Scanned | undefined {
   if (bytes === undefined) return undefined;
   const scan = new CanonicalScan(bytes);
   const root = scan.scan(levels);

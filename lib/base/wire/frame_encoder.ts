@@ -18,7 +18,7 @@ import { HEADER_BYTES, type Mode } from "./frame_decoder.ts";
  */
 const END_OF_REQUEST = "\r\n\r\n";
 /** UTF-8 bytes that one UTF-16 unit can need at most. */
-const BYTES_PER_UNIT = 3;
+export const BYTES_PER_UNIT = 3;
 /** Output buffer sizes: the first that holds twice the queued data is used, or else the last. */
 const CHUNK_BYTES = [4_096, 65_536, WRITE_CHUNK_BYTES];
 
@@ -93,9 +93,9 @@ export class FrameEncoder {
     const text = type === "hello"
       ? (json ?? JSON.stringify(message)) + END_OF_REQUEST
       : json ?? queuedFormOf(message);
-    if (typeof text !== "string") this.#checkSize(text.bytes, type);
+    if (typeof text !== "string") checkFrameSize(text.bytes, type, this.#frameBytes);
     else if (text.length * BYTES_PER_UNIT > this.#frameBytes) {
-      this.#checkSize(utf8Bytes(text), type);
+      checkFrameSize(utf8Bytes(text), type, this.#frameBytes);
     }
     this.#texts.push(text);
     this.#waitingCharacters += text.length;
@@ -164,15 +164,6 @@ export class FrameEncoder {
     this.#texts = this.#head === this.#texts.length ? [] : this.#texts.slice(this.#head);
     this.#alone = Math.max(0, this.#alone - this.#head);
     this.#head = 0;
-  }
-
-  #checkSize(bytes: number, type: string): void {
-    if (bytes <= this.#frameBytes) return;
-    throw new ClusterError(
-      "TOO_LARGE",
-      `A "${type}" message of ${bytes} bytes is over the limit of ${this.#frameBytes} bytes`,
-      { details: { bytes, limit: this.#frameBytes } },
-    );
   }
 
   /** Grows the buffer for bulk traffic, and shrinks an enlarged one once the queue is short. */
@@ -254,6 +245,16 @@ export class FrameEncoder {
     }
     return at - from;
   }
+}
+
+/** Throws `TOO_LARGE` if a message has more bytes than `limit`. */
+export function checkFrameSize(bytes: number, type: string, limit: number): void {
+  if (bytes <= limit) return;
+  throw new ClusterError(
+    "TOO_LARGE",
+    `A "${type}" message of ${bytes} bytes is over the limit of ${limit} bytes`,
+    { details: { bytes, limit } },
+  );
 }
 
 function queuedFormOf(message: Message): Queued {

@@ -9,11 +9,12 @@
  *
  * `carried_values.ts` leaves large values unparsed, as `EncodedJson`, where their receiver asks for
  * that. The encoder writes them as they are. `respelled_json.ts` lets the frames of other
- * languages qualify.
+ * languages qualify. `passed_message.ts` stands in for a frame within one process.
  *
  * @module
  */
 export * from "./carried_values.ts";
+export * from "./passed_message.ts";
 export * from "./error_message.ts";
 export * from "./foreign_protocol.ts";
 export * from "./frame_decoder.ts";

@@ -2,6 +2,7 @@ import {
   ACCESS_CODES,
   type Address,
   CALL_TIMEOUT_MS,
+  type Carrier,
   type Clock,
   ClusterError,
   type ClusterId,
@@ -96,6 +97,8 @@ export class Client implements AsyncDisposable {
     this.#connection = new Connection(link, peer, {
       message: (_, message) => this.#receive(message),
       closed: (_, failure) => this.#end(failure),
+      // Over a socket, looking for values to carry would slow the parsing of all others.
+      ...link.isInProcess && { carrierOf: (connection) => this.#carrierOf(connection) },
     });
     this.#silence = new SilenceWatch(clock, this.#connection, silenceMs, () => {
       this.#giveUp(silenceMs / 1_000);
@@ -295,6 +298,15 @@ export class Client implements AsyncDisposable {
   /** Closes the connection gracefully. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
+  }
+
+  /** A call's `carried` applies to its reply and its chunks. */
+  #carrierOf(connection: Connection): Carrier {
+    const carries = (type: string): boolean => type === "reply" || type === "chunk";
+    return {
+      carries,
+      carried: (head) => carries(head.type) ? this.#calls.carried(head, connection) : undefined,
+    };
   }
 
   #drawId(): number {

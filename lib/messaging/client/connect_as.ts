@@ -1,10 +1,11 @@
-import { type Address, ClusterError, type Ports } from "../../base/core/mod.ts";
+import { type Address, ClusterError, type Network, type Ports } from "../../base/core/mod.ts";
 import type { SecuredClientPorts } from "../../cluster/security/client/mod.ts";
 import { parseToken, type Token } from "../../cluster/security/rules/mod.ts";
 import { Client } from "./client.ts";
 
 /**
- * Returns a function that connects to a node with a token, which the node verifies.
+ * Returns a function that connects to a node of this process through `dial`, with a token that the
+ * node verifies.
  *
  * @param ports called for each connection.
  * @param securedPorts called only when there is a token, so that TLS loads lazily.
@@ -12,14 +13,20 @@ import { Client } from "./client.ts";
 export function connectAs(
   ports: () => Ports,
   securedPorts: () => Promise<SecuredClientPorts>,
-): (node: Address, token: string | undefined) => Promise<Client> {
-  return async (node, text) => {
-    if (text === undefined) return await Client.connect(ports(), [node]);
+): (node: Address, token: string | undefined, dial: Network["dial"]) => Promise<Client> {
+  return async (node, text, dial) => {
+    const { clock } = ports();
+    const connect = ({ token }: Pick<Network, "token">): Promise<Client> =>
+      Client.connect({ clock, network: { token, dial } as Network }, [node]);
+    if (text === undefined) return await connect({});
     const token = parseToken(text);
     if (token === undefined || (token.kind !== "admin" && token.kind !== "client")) {
       throw new ClusterError("TOKEN_INVALID", "That is not an access token");
     }
-    return await Client.connect(await portsWithToken(await securedPorts(), ports(), token), [node]);
+    // Only TLS checks the token's pin, and keeps an admin token from a non-voter.
+    const secured = await portsWithToken(await securedPorts(), ports(), token);
+    await (await Client.connect(secured, [node])).close();
+    return await connect(secured.network);
   };
 }
 

@@ -1,4 +1,4 @@
-import type { Json, JsonObject, Millis } from "../../base/core/mod.ts";
+import type { CarriedPaths, Json, JsonObject, Millis } from "../../base/core/mod.ts";
 import {
   KEY_VALUE_SERVICE,
   type KeyValue,
@@ -31,9 +31,11 @@ export interface StateAsker {
 export async function askState<T>(
   { client, timeoutMs, traceparent }: StateAsker,
   request: Exclude<StateRequest, WatchRequest>,
+  carried?: CarriedPaths,
 ): Promise<StateAnswer<T>> {
   const body = request as unknown as Json;
-  const reply = await client.call({ service: KEY_VALUE_SERVICE, body, timeoutMs, traceparent });
+  const service = KEY_VALUE_SERVICE;
+  const reply = await client.call({ service, body, timeoutMs, traceparent, carried });
   const outcome = reply as unknown as Outcome;
   return { revision: outcome.revision, result: resultOf(outcome) as T };
 }

@@ -117,6 +117,8 @@ export interface Link {
   readonly local: Address;
   /** The peer's authentication status, or the error to refuse it with. Absent without TLS. */
   readonly standing?: Standing | ClusterError | undefined;
+  /** Whether both ends are in this process, without a socket. */
+  readonly isInProcess?: boolean;
   /** Whether one turn's messages may be sent as an array: both sides offered `batch`. */
   batch: boolean;
   /**
