@@ -95,7 +95,7 @@ Deno.test("large bodies over HTTP are treated like small ones", async (t) => {
   });
 
   await t.step("rights are checked", async () => {
-    await node.call("muster.security", { op: "role-set", name: "reader", rules: ["read:other"] });
+    await node.call("muster.security", { op: "role-put", name: "reader", rules: ["read:other"] });
     const created = { op: "token-create", kind: "client", roles: ["reader"] };
     const { token: reader } = await node.call("muster.security", created) as { token: string };
     for (const route of ["POST call/keys", ...routes.slice(1)]) {
