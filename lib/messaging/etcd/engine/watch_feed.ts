@@ -102,6 +102,7 @@ export class WatchFeed {
       return { events: [], nextRevision, skip };
     }
     const space = new KeySpace();
+    space.isEncoding = false;
     space.fill(this.nextRevision - 1, revision, [], this.#versions);
     const history = space.history({ prefix: "" }, revision, EVENTS_AT_ONCE, skip);
     this.#position = { revision: history.nextRevision, skip: history.skip };

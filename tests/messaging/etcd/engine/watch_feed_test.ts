@@ -35,6 +35,15 @@ Deno.test("a fragmented revision is delivered once it is complete", () => {
   assertEquals(take(feed), [["a@5", "b@6", "c@6"], 7, 0]);
 });
 
+Deno.test("a large value is delivered parsed, like all values from etcd", () => {
+  const feed = new WatchFeed(names, { prefix: "" }, 5);
+  const value = { id: "a", name: "x".repeat(2_000) };
+  const response = message(["a@5"]);
+  Object.assign(response.events[0]!.kv, { value: new TextEncoder().encode(JSON.stringify(value)) });
+  feed.hear(response);
+  assertEquals(feed.take().events.map((event) => event.type === "put" && event.value), [value]);
+});
+
 Deno.test("a watch resumes on a new stream after its last complete revision", () => {
   const feed = new WatchFeed(names, { prefix: "" }, 5);
   feed.hear(message(["a@5"]));
