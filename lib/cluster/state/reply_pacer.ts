@@ -1,4 +1,4 @@
-import { type Clock, sleep } from "../../base/core/mod.ts";
+import { type Clock, EncodedJson, sleep } from "../../base/core/mod.ts";
 import { PACED_REPLY_BYTES, REPLY_TURN_BYTES } from "./limits.ts";
 
 /** Items of an array or object from which its size is estimated. */
@@ -37,6 +37,7 @@ export class ReplyPacer {
 function roughBytes(value: unknown): number {
   if (typeof value === "string") return value.length + 8;
   if (typeof value !== "object" || value === null) return 8;
+  if (value instanceof EncodedJson) return value.bytes;
   const known = LARGE_SIZES.get(value);
   if (known !== undefined) return known;
   const items = Array.isArray(value) ? value : Object.values(value);

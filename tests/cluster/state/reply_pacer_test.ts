@@ -1,4 +1,5 @@
 import { assertEquals } from "@std/assert";
+import { carriedJson } from "../../../lib/base/core/mod.ts";
 import { ReplyPacer } from "../../../lib/cluster/state/reply_pacer.ts";
 import { turn } from "./scripted_state.ts";
 
@@ -12,7 +13,9 @@ Deno.test("large replies leave a few per turn and in order, and small ones overt
   });
   const sent: number[] = [];
   const large = { entries: [{ value: "x".repeat(500_000) }] };
-  for (const [at, reply] of [large, large, large, large, large, { value: "x" }].entries()) {
+  const carried = { value: carriedJson(JSON.stringify("抹".repeat(166_666))) };
+  const replies = [carried, carried, carried, large, large, { value: "x" }];
+  for (const [at, reply] of replies.entries()) {
     Promise.resolve(pacer.pace(reply)).then(() => sent.push(at));
   }
   for (const expected of [[5, 0, 1], [2, 3], [4]]) {
