@@ -65,9 +65,10 @@ for (const [source, snapshotEntries] of [["log", undefined], ["snapshot", 4]] as
 
     const { succeeded } = await joined.kv.compareAndSet("k/0", { value: large(0) }, large(12));
     assertEquals(succeeded, true);
-    await untilPasses(() =>
-      assertEquals(joined.statusView()["state"], restarted.statusView()["state"])
-    );
+    const stateOf = (node: typeof joined) =>
+      (node.statusView()["consensus"] as { state: { keys: number } }).state;
+    await untilPasses(() => assertEquals(stateOf(joined), stateOf(restarted)));
+    assertEquals(stateOf(joined).keys, 12);
     for (const { kv } of [restarted, joined]) {
       assertEquals((await kv.get("k/0", { stale: true }))?.value, large(12));
       assertEquals((await kv.get("k/1", { stale: true }))?.value, large(1));
