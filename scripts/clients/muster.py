@@ -4511,9 +4511,6 @@ STEP_NAME_CHARACTERS = 1_024  # The cluster's limit for a record.
 LOG_LINE_CHARACTERS = 2_048  # The cluster's limit.
 WRITE_RECORDS = 1_000  # The most in one write.
 WRITE_NOTES = 16  # The most in one write: each may hold a long message.
-# Beyond both, rewriting the checkpoint for each step costs more than moving its steps to records.
-CHECKPOINT_KEYS = 3
-CHECKPOINT_CHARACTERS = 2048
 NO_ROOM_DELAY_MS = 5_000  # For a job whose children found their queue full.
 
 # Set while a step's action runs, also in the tasks and branches that it starts.
@@ -4936,11 +4933,7 @@ class JobSteps:
 
     async def _save_step(self, key: str, value: Any) -> bool:
         async with self._writer.turn:
-            saved = self._saved()
-            if len(saved) > CHECKPOINT_KEYS and len(json.dumps(saved)) > CHECKPOINT_CHARACTERS:
-                self._is_recording = True
-                return False
-            return await self._save({**saved, key: value, STEPS_MARK: True})
+            return await self._save({**self._saved(), key: value, STEPS_MARK: True})
 
     async def _save(self, checkpoint: Message) -> bool:
         """Replaces the checkpoint, unless that is too large."""

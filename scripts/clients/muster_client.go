@@ -2050,8 +2050,6 @@ const (
 	backoffErrorCharacters = 256  // many steps may fail at once, and park in one request
 	stepNameCharacters     = 1024 // the cluster's limit for a record
 	writeNotes             = 16   // the most in one write: each may hold a long message
-	checkpointKeys         = 3    // beyond this and checkpointBytes, records cost less than rewriting the checkpoint
-	checkpointBytes        = 2048
 	noRoomDelay            = 5 * time.Second
 	replayPatience         = time.Second // for the other branches of a replay to catch up
 	writeRetryPause        = 250 * time.Millisecond
@@ -2603,10 +2601,6 @@ func (s *jobSteps) save(key string, value any) (json.RawMessage, error) {
 	steps, err := s.saved()
 	if err != nil {
 		return nil, err
-	}
-	if s.hasHandler && len(steps) > checkpointKeys && len(s.job.Checkpoint) > checkpointBytes {
-		s.run.update(func() { s.recording = true })
-		return nil, nil
 	}
 	if steps[key], err = marshal(value); err != nil {
 		return nil, s.job.refused("checkpoint", err)

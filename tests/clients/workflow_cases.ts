@@ -556,23 +556,14 @@ export const WORKFLOW_CASES: Record<string, (fixture: LibraryFixture) => Promise
     assertEquals([flows.ran, (await flows.queue.job("parent")).failures], [[], 0]);
   },
 
-  async "steps leave a checkpoint that is costly to rewrite, and none runs twice"(fixture) {
+  async "steps stay in a checkpoint that they fit, where handlers read and clear them"(fixture) {
     await using flows = await flowQueue(fixture);
-    const big = ["big", "page", 1_100];
-    await flows.put("short", [big, big, big]);
-    await flows.result("short");
-    assertEquals(await flows.do("steps", "short"), []);
-    await flows.put("long", [["step", "a"], big, big, ["step", "b"], ["step", "flaky"]]);
+    const big = ["big", "page", 10_000];
+    await flows.put("long", [["step", "a"], big, big, big, ["step", "b"], ["step", "flaky"]]);
     await flows.failure("long");
-    assertEquals((await flows.queue.steps("long")).map((step) => "name" in step && step.name), [
-      "a",
-      "page",
-      "page#2",
-      "b",
-    ]);
-    await flows.queue.retry();
-    assertEquals(await flows.result("long"), ["a", 1_100, 1_100, "b", "flaky"]);
-    assertEquals(flows.ran, ["a", "b", "flaky", "flaky"]);
+    assertEquals(await flows.queue.steps("long"), []);
+    const { a, b } = (await flows.queue.job("long")).checkpoint as JsonObject;
+    assertEquals([a, b], ["a", "b"]);
   },
 
   async "steps outgrow the checkpoint, and survive lost replies"({ node, start }) {

@@ -9755,8 +9755,6 @@ const (
 	muster_backoffErrorCharacters = 256  // many steps may fail at once, and park in one request
 	muster_stepNameCharacters     = 1024 // the cluster's limit for a record
 	muster_writeNotes             = 16   // the most in one write: each may hold a long message
-	muster_checkpointKeys         = 3    // beyond this and checkpointBytes, records cost less than rewriting the checkpoint
-	muster_checkpointBytes        = 2048
 	muster_noRoomDelay            = 5 * time.Second
 	muster_replayPatience         = time.Second // for the other branches of a replay to catch up
 	muster_writeRetryPause        = 250 * time.Millisecond

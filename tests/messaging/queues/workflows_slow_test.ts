@@ -328,16 +328,18 @@ Deno.test("steps that outgrow the checkpoint become records, and none runs twice
   assertEquals(await wait(run()), [10, {}, 10]);
 });
 
-Deno.test("concurrent steps leave the checkpoint too, and none runs twice", async () => {
-  const { wait, queue, work, run } = await withQueue();
+Deno.test("without history, the checkpoint shows steps that fit it, and a save clears them", async () => {
+  const { wait, work, run } = await withQueue();
   let count = 0;
+  const shown: unknown[] = [];
   work(async (job) => {
-    const part = (n: number) => job.step(`part ${n}`, () => `${count++}`.padEnd(100));
-    await Promise.all(Array.from({ length: 50 }, (_, n) => part(n)));
-    if (job.attempt === 1) throw new Error("once more");
-    return [count, job.checkpoint, (await queue.steps(job.id)).length];
+    for (let n = 0; n < 50; n++) await job.step(`part ${n}`, () => `${count++}`.padEnd(1_000));
+    shown.push((job.checkpoint as Record<string, string>)["part 0"]?.trim());
+    if (job.attempt === 2) await job.save({});
+    if (job.attempt < 3) throw new Error("once more");
+    return count;
   });
-  assertEquals(await wait(run()), [50, {}, 50]);
+  assertEquals([await wait(run()), shown], [100, ["0", "0", "50"]]);
 });
 
 Deno.test("a worker reads each record of a long workflow about once", async () => {

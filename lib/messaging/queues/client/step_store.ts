@@ -14,10 +14,6 @@ import type { JobHolder, JobWriter } from "./job_writer.ts";
 
 /** The delay of a job whose children found no room. */
 const NO_ROOM_DELAY_MS = 5_000;
-/** The keys of a checkpoint that takes another step whatever its size: two steps and the mark. */
-const CHECKPOINT_KEYS = 3;
-/** The characters of one that takes another step however many it has. */
-const CHECKPOINT_CHARACTERS = 2_048;
 
 /** What steps need of their job. */
 export interface SteppedJob extends RunningJob, Pick<Delivery, "traceparent" | "checkpoint"> {
@@ -86,10 +82,6 @@ export class StepStore {
 
   /** Adds a step to the checkpoint. Returns `false` if it needs a record instead. */
   saveValue(key: string, value: Json): Promise<boolean> {
-    if (isOutgrown(this.saved())) {
-      this.startRecording();
-      return Promise.resolve(false);
-    }
     return this.#save((saved) =>
       storable("checkpoint", value, () => ({ ...saved, [key]: value, [STEPS_MARK]: true }))
     );
@@ -195,10 +187,4 @@ export class StepStore {
     } else if (this.refusal !== undefined) this.#run.stop({ failure: this.refusal });
     if (this.#run.ending !== undefined || this.#run.isClosed) throw BLOCKED;
   }
-}
-
-/** Whether rewriting a checkpoint for each step costs more than moving its steps to records. */
-function isOutgrown(saved: Record<string, Json>): boolean {
-  return Object.keys(saved).length > CHECKPOINT_KEYS &&
-    JSON.stringify(saved).length > CHECKPOINT_CHARACTERS;
 }
