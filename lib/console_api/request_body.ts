@@ -1,4 +1,5 @@
 import {
+  carriedJson,
   type CarriedPaths,
   type Clock,
   ClusterError,
@@ -29,7 +30,8 @@ export async function jsonOf(
 }
 
 /**
- * The values of an NDJSON body of any length. Only the first has a deadline.
+ * The values of an NDJSON body of any length. Only the first has a deadline. Large ones may be
+ * `EncodedJson`.
  *
  * @throws {ClusterError} as `jsonOf`, for each line.
  */
@@ -60,7 +62,7 @@ export async function* jsonLinesOf(
         number++;
         if (line.trim() === "") continue;
         timer.cancel();
-        yield parse(line, `line ${number}`);
+        yield carriedJson(line) as Json | undefined ?? parse(line, `line ${number}`);
       }
     }
   } finally {

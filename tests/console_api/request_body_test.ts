@@ -1,5 +1,6 @@
 import { assertEquals, assertRejects } from "@std/assert";
-import { ClusterError } from "../../lib/base/core/mod.ts";
+import fc from "fast-check";
+import { ClusterError, encodeJson } from "../../lib/base/core/mod.ts";
 import { HTTP_BODY_BYTES, HTTP_BODY_MS } from "../../lib/console_api/limits.ts";
 import { jsonOf } from "../../lib/console_api/request_body.ts";
 import { ManualClock } from "../support/manual_clock.ts";
@@ -52,4 +53,24 @@ Deno.test("a body that says that it is too long is not read, and an empty one is
     const request = new Request("http://127.0.0.1/", { method: "POST", body });
     assertEquals(await jsonOf(request, clock), undefined);
   }
+});
+
+Deno.test("a damaged body has the same value or error, whether it may be carried or not", async () => {
+  const clock = new ManualClock();
+  const outcome = (body: Uint8Array<ArrayBuffer>, paths: string[]) =>
+    jsonOf(new Request("http://127.0.0.1/", { method: "POST", body }), clock, paths)
+      .then(encodeJson, (error) => error.message);
+  const bytes = fc.constantFrom(...new TextEncoder().encode('"\\,:[]{}0.e- \né'));
+  const damage = fc.array(fc.tuple(fc.nat(80), bytes), { maxLength: 2 });
+  await fc.assert(
+    fc.asyncProperty(fc.jsonValue(), damage, async (value, changes) => {
+      const text = JSON.stringify({ id: 1, jobs: [{ body: [value, "é".repeat(600)] }] });
+      const body = new TextEncoder().encode(text);
+      for (const [at, byte] of changes) body[at] = byte;
+      const expected = await outcome(body, []);
+      assertEquals(await outcome(body, ["body"]), expected);
+      assertEquals(await outcome(body, ["body.jobs[].body"]), expected);
+    }),
+    { seed: 131, numRuns: 500 },
+  );
 });

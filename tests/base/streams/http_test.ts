@@ -37,7 +37,8 @@ Deno.test("streams over HTTP", async () => {
   assertStringIncludes(await answerTo("absent?stream=true", ""), '404 {"code":"UNKNOWN_SERVICE"');
   assertStringIncludes(await answerTo("mirror?input=true", "null\n1\n{\n"), "Invalid line 3");
   const large = `null\n${`"${"x".repeat(50_000)}"\n`.repeat(40)}`;
-  assertEquals((await answerTo("mirror?input=true", large)).split("\n")[40], '{"result":null}');
+  const mirrored = `{"chunk":"${"x".repeat(50_000)}"}\n`.repeat(40);
+  assertEquals(await answerTo("mirror?input=true", large), `200 ${mirrored}{"result":null}\n`);
 
   await (await post("endless?stream=true", "")).body?.cancel();
   await progressWhen(node, ({ running }) => !running);
