@@ -1,6 +1,13 @@
 import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
-import { carriedJson, ClusterError, type Json } from "../../../lib/base/core/mod.ts";
+import {
+  carriedJson,
+  ClusterError,
+  type Json,
+  SeededRandom,
+  sleep,
+} from "../../../lib/base/core/mod.ts";
 import { State } from "../../../lib/cluster/state/store/mod.ts";
+import { QueueClient } from "../../../lib/messaging/queues/client/mod.ts";
 import {
   BODY_BYTES,
   parseQueueRequest,
@@ -8,6 +15,7 @@ import {
 } from "../../../lib/messaging/queues/protocol/mod.ts";
 import { logJobs } from "../../../lib/messaging/queues/table/mod.ts";
 import { connect } from "../../../lib/mod.ts";
+import { SimCluster } from "../../sim/sim_cluster.ts";
 import { LocalCluster } from "../../support/local_cluster.ts";
 import { REGISTRY, START, Table } from "./table/table.ts";
 
@@ -87,4 +95,44 @@ Deno.test("programs get large bodies and results as values, through any member",
     const request = { op: "job", queue: queue.name, id: ids[0]! };
     assertEquals((await access.call<{ result: Json }>("muster.queue", request)).result, TEXT);
   }
+});
+
+Deno.test("overlapping takes keep the order and the concurrency when messages are late or lost", async () => {
+  const cluster = await SimCluster.of(1, 1);
+  const { node, process: { clock } } = cluster.member(1);
+  const wait = <T>(step: Promise<T>) => cluster.world.complete(step, 120_000, "a request");
+  const random = new SeededRandom(1);
+  const lag = () => sleep(clock, random.next() < 0.2 ? 20 * random.next() : 0);
+  const queue = node.queue("q");
+  await wait(queue.create());
+  const numbers = Array.from({ length: 200 }, (_, n) => n);
+  for (const n of numbers) await wait(queue.put([n, "x".repeat(n % 20 > 17 ? 300_000 : 5_000)]));
+  const seen = { takes: 0, mostTakes: 0, mostHeld: 0 };
+  const client = new QueueClient({ clock, ids: { next: () => "id" } }, {
+    async execute(request) {
+      const send = () => node.call("muster.queue", request as Json) as Promise<never>;
+      if (request.op !== "take") return await send();
+      seen.mostTakes = Math.max(seen.mostTakes, ++seen.takes);
+      try {
+        const reply = await lag().then(send);
+        seen.mostHeld = Math.max(seen.mostHeld, (await queue.show()).counts.running);
+        await lag();
+        if (random.next() < 0.1) throw new ClusterError("UNAVAILABLE", "The reply is lost");
+        return reply;
+      } finally {
+        seen.takes--;
+      }
+    },
+  });
+  const started: number[] = [];
+  const errors = new Set<string>();
+  const all = Promise.withResolvers<void>();
+  const worker = client.queue("q").work(async ({ body }) => {
+    if (started.push((body as number[])[0]!) === numbers.length) all.resolve();
+    await lag();
+  }, { concurrency: 6, onError: ({ code }) => errors.add(code) });
+  await wait(all.promise.then(() => worker.close()));
+  assertEquals(started, numbers);
+  assertEquals([seen.mostTakes, seen.mostHeld, [...errors]], [2, 6, ["UNAVAILABLE"]]);
+  assertEquals((await wait(queue.show())).counts.done, numbers.length);
 });

@@ -46,9 +46,19 @@ interface Pending {
   readonly reject: (error: ClusterError) => void;
 }
 
+interface Take {
+  readonly cursor: number;
+  readonly max: number;
+  /** Resolves when its jobs have started, or it has failed. */
+  readonly ended: PromiseWithResolvers<void>;
+}
+
 /**
  * One lease of a worker: it takes jobs until it is drained or the lease is lost, settles those that
  * it has, and closes. Settlements travel with the next take, so a batch costs one log entry.
+ *
+ * While large jobs wait, a second take follows the first at once, with the cursor that a full reply
+ * would have. The node then works on one while this process parses the other.
  */
 export class ConsumerSession implements JobHolder {
   readonly queue: string;
@@ -72,8 +82,12 @@ export class ConsumerSession implements JobHolder {
   #cursor = 0;
   #heldUntil: Millis = 0;
   #expiry: Timer | undefined;
-  #isTaking = false;
-  #isSettling = false;
+  /** The takes in flight, oldest first. Their slots are not free for another. */
+  readonly #takes: Take[] = [];
+  /** The requests in flight that settle jobs. */
+  #settling = 0;
+  /** Set while two takes may be in flight: the most jobs that each asks for. */
+  #ahead: number | undefined;
   #isScheduled = false;
 
   /** Starts to consume under a lease that was requested at `askedAt`. */
@@ -155,11 +169,16 @@ export class ConsumerSession implements JobHolder {
       }
       return;
     }
-    if (this.#isSettling) return;
+    const requests = this.#ahead === undefined ? 1 : 2;
+    if (this.#settling >= requests) return;
     const isRetired = this.#taking.signal.aborted;
-    const max = isRetired || this.#isTaking ? 0 : Math.min(this.#owner.freeSlots(), BATCH_JOBS);
-    if (max > 0 || this.#pending.length > 0) void this.#exchange(this.#nextBatch(), max);
-    else if (isRetired && this.#jobs.size === 0) this.end();
+    const free = this.#owner.freeSlots() - (this.#takes[0]?.max ?? 0);
+    const mayTake = !isRetired && this.#takes.length < requests && free > 0;
+    const max = mayTake ? Math.min(free, this.#ahead ?? BATCH_JOBS) : 0;
+    if (max > 0 || this.#pending.length > 0) {
+      void this.#exchange(this.#nextBatch(), max);
+      if (requests > 1) this.schedule();
+    } else if (isRetired && this.#jobs.size === 0 && this.#settling === 0) this.end();
   }
 
   #nextBatch(): Pending[] {
@@ -177,37 +196,54 @@ export class ConsumerSession implements JobHolder {
     return this.#pending.splice(0, count);
   }
 
-  /** Settles a batch and takes up to `max` jobs. At most one request does each at a time. */
+  /** Settles a batch and takes up to `max` jobs. */
   async #exchange(batch: Pending[], max: number): Promise<void> {
     const { queue, requester } = this;
     const settle = batch.map(({ settlement }) => settlement);
     const isPoll = batch.length === 0;
     const { signal } = isPoll ? this.#taking : this.#over;
-    if (!isPoll) this.#isSettling = true;
-    if (max > 0) this.#isTaking = true;
+    const earlier = max > 0 ? this.#takes[0] : undefined;
+    const cursor = earlier === undefined ? this.#cursor : earlier.cursor + earlier.max;
+    const take = { cursor, max, ended: Promise.withResolvers<void>() };
+    if (!isPoll) this.#settling++;
+    if (max > 0) this.#takes.push(take);
     try {
       if (max > 0) {
-        const fields = { queue, consumer: this.#consumer, cursor: this.#cursor, max, settle };
-        const reply = await requester.send(
-          { op: "take", ...fields, waitMs: isPoll ? POLL_MS : 0, workflows: true },
-          { signal },
-        );
+        const waitMs = isPoll && this.#ahead === undefined ? POLL_MS : 0;
+        const fields = { queue, consumer: this.#consumer, cursor, max, settle, waitMs };
+        const reply = await requester.send({ op: "take", ...fields, workflows: true }, { signal });
         confirm(batch, reply.refused);
-        this.#start(reply);
+        if (earlier !== undefined) await earlier.ended.promise;
+        this.#received(take, reply);
       } else {
         const reply = await requester.send({ op: "settle", queue, settle }, { signal });
         confirm(batch, reply.refused);
       }
     } catch (thrown) {
       const error = thrown as ClusterError;
+      this.#ahead = undefined;
       if (error.retryable || max > 0) this.#pending.unshift(...batch);
       else for (const { reject } of batch) reject(error);
-      if (!signal.aborted) this.#failed(error);
+      const hasGuessedWrong = earlier !== undefined && error.code === "BAD_REQUEST";
+      if (!signal.aborted && !hasGuessedWrong) this.#failed(error);
       if (error.retryable) await sleep(requester.clock, RETRY_PAUSE_MS, signal);
     }
-    if (!isPoll) this.#isSettling = false;
-    if (max > 0) this.#isTaking = false;
+    if (!isPoll) this.#settling--;
+    if (max > 0) this.#takes.splice(this.#takes.indexOf(take), 1);
+    take.ended.resolve();
     this.schedule();
+  }
+
+  #received({ cursor, max }: Take, reply: QueueReply<"take">): void {
+    this.#ahead = undefined;
+    // An earlier reply was lost. The next take gets those jobs again, and these after them.
+    if (cursor !== this.#cursor) return;
+    const isPredictable = this.#takes.length === 1 || reply.cursor === cursor + max;
+    if (reply.ahead !== undefined && isPredictable) {
+      const slots = this.#owner.freeSlots() + this.#jobs.size;
+      this.#ahead = Math.min(reply.ahead, Math.max(1, Math.ceil(slots / 2)));
+    }
+    this.#start(reply);
   }
 
   /** Queues the settlement of a run. A job that cannot park is still held, and fails instead. */

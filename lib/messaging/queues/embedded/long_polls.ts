@@ -1,7 +1,10 @@
 import { type Clock, type Millis, onAbort } from "../../../base/core/mod.ts";
-import { BATCH_JOBS } from "../protocol/mod.ts";
-import type { Consumer, StoredQueue } from "../table/mod.ts";
+import { BATCH_JOBS, JOB_BATCH_BYTES } from "../protocol/mod.ts";
+import { type Consumer, deliveredBytes, type StoredQueue, type Taken } from "../table/mod.ts";
 import { ConsumerHealth } from "./consumer_health.ts";
+
+/** The bytes of a job from which overlapping takes gain more than their extra log entries cost. */
+const AHEAD_BYTES = 4_096;
 
 /** What a consumer waits for. */
 export interface WantedJobs {
@@ -65,6 +68,19 @@ export class LongPolls {
       this.#takers.set(wanted, wake);
       return () => this.#takers.delete(wanted);
     });
+  }
+
+  /** If these jobs are large, and as many more are unclaimed: how many of them fit a reply. */
+  ahead({ jobs }: Taken, readsRecords: boolean, now: Millis): number | undefined {
+    let total = 0;
+    let largest = 0;
+    for (const { job } of jobs) {
+      total += job.bytes;
+      largest = Math.max(largest, deliveredBytes(job));
+    }
+    if (total <= jobs.length * AHEAD_BYTES) return undefined;
+    if (this.#available(readsRecords, now) < this.claimed + jobs.length) return undefined;
+    return Math.max(1, Math.floor(JOB_BATCH_BYTES / largest));
   }
 
   /** Waits until a job has finished, died or left the queue. */

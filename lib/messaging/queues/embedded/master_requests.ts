@@ -363,7 +363,7 @@ async function take(
   const pause = (ms: Millis) =>
     sleep(clock, Math.max(0, Math.min(ms, waitUntil - clock.now())), ...signals);
   // A take that repeats a lost reply, or that names its job, has no choice of jobs.
-  const isSteered = cursor === consumer?.cursor && job === undefined;
+  const isSteered = consumer !== undefined && cursor >= consumer.cursor && job === undefined;
   if (isSteered) polls.health.arrived(consumer);
   while (isSteered && polls.health.restMs(consumer) > 0 && mayWait()) {
     await pause(Math.min(polls.health.restMs(consumer), RECHECK_MS));
@@ -383,9 +383,8 @@ async function take(
   try {
     // The right may have been revoked during the wait.
     const allowed = mayTake() && (polls.selections === 0 || job !== undefined) ? max : 0;
-    const share = isSteered
-      ? polls.health.share(consumer, allowed, settle, clocks.stamp().now)
-      : { max: allowed };
+    const { now } = clocks.stamp();
+    const share = isSteered ? polls.health.share(consumer, allowed, settle, now) : { max: allowed };
     const fields = {
       queue: request.queue,
       consumer: request.consumer,
@@ -404,11 +403,13 @@ async function take(
     const isHeldBack = (share.avoid !== undefined || share.max < allowed) &&
       taken.cursor === cursor;
     if (!isHeldBack || !mayWait()) {
+      const ahead = share.max === max ? polls.ahead(taken, readsRecords, now) : undefined;
       return {
         jobs: deliveriesOf(catalog, queue, taken),
         cursor: taken.cursor,
         runTimeoutMs: queue.record.options.runTimeoutMs,
         refused: taken.refused,
+        ...ahead !== undefined && { ahead },
       };
     }
   } finally {

@@ -334,9 +334,9 @@ export const QUEUE_OPERATIONS = {
       // Delivers only the job with this id, if it could run now, and never waits.
       job: id,
     }),
-    reply: reply<{ jobs: Delivery[]; cursor: number; runTimeoutMs: Millis; refused: Refusals }>(
-      "`{jobs, cursor, runTimeoutMs, refused}`",
-    ),
+    reply: reply<
+      { jobs: Delivery[]; cursor: number; runTimeoutMs: Millis; refused: Refusals; ahead?: number }
+    >("`{jobs, cursor, runTimeoutMs, refused, ahead?}`"),
     rights: ["consume"],
     http: "POST /queues/:queue/take",
     waits: true,

@@ -209,7 +209,7 @@ export class Deliveries {
         if (avoided.push(job) === BATCH_JOBS) break;
         continue;
       }
-      bytes += sizeOf(job);
+      bytes += deliveredBytes(job);
       if (bytes > JOB_BATCH_BYTES && jobs.length > 0) break;
       const delivered = this.#deliver(consumer, job, command);
       if (delivered.hold.number !== RESERVED) jobs.push(delivered);
@@ -412,7 +412,7 @@ export class Deliveries {
     for (const hold of consumer.holds.values()) {
       if (hold.number <= cursor) continue;
       const job = this.#queue.jobs.get(hold.serial) as JobRecord;
-      bytes += sizeOf(job);
+      bytes += deliveredBytes(job);
       if (jobs.length >= max || (bytes > JOB_BATCH_BYTES && jobs.length > 0)) {
         return { jobs, cursor: hold.number - 1 };
       }
@@ -431,7 +431,8 @@ export class Deliveries {
   }
 }
 
-function sizeOf({ bytes, history, flow }: JobRecord): number {
+/** The bytes that a job counts in the reply to a take. */
+export function deliveredBytes({ bytes, history, flow }: JobRecord): number {
   const recordBytes = Math.min(flow?.recordBytes ?? 0, DELIVERED_RECORD_BYTES);
   return bytes + (history?.checkpointBytes ?? 0) + recordBytes;
 }

@@ -55,6 +55,42 @@ Deno.test("settlements do not wait for a poll, and go one request at a time", as
   assertEquals(engine.ops, ["take"], "still one poll");
 });
 
+Deno.test("while large jobs wait, two takes share the free slots", async () => {
+  const { engine, worker, jobs, finish } = await start(6);
+  const reply = (...tokens: number[]) => ({
+    jobs: tokens.map((token) => ({ id: `${token}`, token: `${token}`, attempt: 1, body: null })),
+    cursor: tokens.at(-1),
+    runTimeoutMs: 60_000,
+    refused: {},
+    ahead: 2,
+  });
+  const takes = () =>
+    Array.from(engine.calls, ({ request }) => [request["cursor"], request["max"]]);
+  await engine.answer("take", reply(1, 2, 3));
+  assertEquals(takes(), [[3, 2], [5, 1]]);
+  const first = await engine.next("take");
+  await engine.answer("take", reply(6));
+  assertEquals(jobs.length, 3, "a reply that overtakes another waits for it");
+  await first.reply(reply(4, 5));
+  assertEquals([jobs.map(({ id }) => id).join(""), takes()], ["123456", []]);
+
+  await finish([1, 2, 3, 4]);
+  assertEquals(takes(), [[6, 2], [8, 2]]);
+  await engine.answer("take", reply(7));
+  assertEquals(takes(), [[8, 2]], "no take follows one whose cursor is wrong");
+  await (await engine.next("take")).fail("BAD_REQUEST");
+  assertEquals([takes(), engine.errors], [[[7, 3]], []]);
+
+  await engine.answer("take", reply(8, 9, 10));
+  await finish([5, 6]);
+  await finish([7, 8, 9, 10]);
+  void worker.close();
+  await engine.answer("take", reply(11, 12));
+  assertEquals(engine.ops, ["take"], "it does not close before its settlements are confirmed");
+  await engine.answer("take", reply(13, 14));
+  assertEquals([engine.ops, jobs.length], [["close"], 10]);
+});
+
 Deno.test("large results are settled in several requests", async () => {
   const { engine, finish } = await start(5);
   await engine.deliver(5);
