@@ -48,10 +48,7 @@ export function programHandle(
     const stored = given === "reload" ? undefined : orders.record(name, given === "stop", sharedAt);
     // A slow disk must not delay the stop, only its answer.
     await order(given).finally(() => stored);
-    const failure = await stored;
-    if (typeof failure !== "string" || given === "restart") return;
-    const message = `The ${given} of ${name} holds only until this node restarts. ${failure}`;
-    throw new ClusterError("STORE_FAILED", message);
+    return await stored;
   };
   return {
     order,
@@ -70,7 +67,7 @@ export function programHandle(
       for (const version of versionsOf(name)) version.scale(workers);
     },
     reload: () => order("reload"),
-    restart: () => orderForGood("restart"),
+    restart: async () => void await orderForGood("restart"),
     // The code that has started the program does so again when the node restarts.
     stop: () => order("stop"),
   };

@@ -1,4 +1,4 @@
-import { badRequest, listing } from "../../../base/core/mod.ts";
+import { badRequest, ClusterError, listing } from "../../../base/core/mod.ts";
 import { workerRange, WORKERS_RULE } from "../configuration/mod.ts";
 import type { ProgramView } from "../../../base/wire/mod.ts";
 import type { ServingReply, ServingRequest } from "../system_services.ts";
@@ -12,8 +12,12 @@ export type ProgramOrder = "start" | "stop" | "restart" | "reload";
 export interface OperatedProgram {
   /** Starts, stops, restarts or reloads it; resolves when that is done. */
   order(order: ProgramOrder): Promise<void>;
-  /** Likewise, but a stop or start outlasts a restart of the node: see `StandingOrders.record`. */
-  orderForGood(order: ProgramOrder, sharedAt?: number): Promise<void>;
+  /**
+   * Likewise, but a stop or start outlasts a restart of the node: see `StandingOrders.record`.
+   *
+   * @returns why the disk did not take the order, if so. It has taken effect all the same.
+   */
+  orderForGood(order: ProgramOrder, sharedAt?: number): Promise<string | void>;
   /** Sets the number of workers, or a range `"MIN..MAX"`. */
   scale(workers: number | string): void;
   /** Its status. */
@@ -60,24 +64,32 @@ export async function answerServing(
     }
     default: {
       const { op, group, sharedAt } = request;
-      if (group !== undefined) return await orderGroup(programs.findGroup(group), op, sharedAt);
+      if (group !== undefined) {
+        const found = programs.findGroup(group);
+        await orderInTurn(found, op, sharedAt);
+        return { programs: found.map((program) => program.view()) };
+      }
       const program = programs.find(nameOf(request));
-      await program.orderForGood(op, sharedAt);
+      await orderInTurn([program], op, sharedAt);
       return { program: program.view() };
     }
   }
 }
 
-async function orderGroup(
+async function orderInTurn(
   found: readonly OperatedProgram[],
   order: ProgramOrder,
   sharedAt: number | undefined,
-): Promise<ServingReply> {
+): Promise<void> {
+  let failure: string | void = undefined;
   // Dependencies start first and stop last.
   for (const program of order === "stop" ? found.toReversed() : found) {
-    await program.orderForGood(order, sharedAt);
+    // Each write holds all orders so far, so only the last one counts.
+    failure = await program.orderForGood(order, sharedAt);
   }
-  return { programs: found.map((program) => program.view()) };
+  if (typeof failure !== "string" || order === "restart") return;
+  const message = `The ${order} holds only until this node restarts. ${failure}`;
+  throw new ClusterError("STORE_FAILED", message);
 }
 
 async function readLogs(

@@ -223,3 +223,17 @@ Deno.test("a stop that cannot be stored takes effect, but fails", async () => {
   await world.succeed("stop", "shop/app");
   await assertNoStart(world, () => world.reboot(1, ["--deploys"]));
 });
+
+Deno.test("a stop or start that cannot be stored still reaches a whole group", async () => {
+  using world = await DeployWorld.of([["--deploys"]]);
+  const program = { ...DAEMON, group: "g", fenced: true };
+  const programs = { mailer: program, resizer: program };
+  const groups = { g: { singleton: true } };
+  assertRun(await world.deploy({ version: "v1" }, { programs, groups }), 0);
+  await world.runs("1:v1 1:v1");
+  world.machines.fileSystem(1).readOnly = "/data1/orders.json";
+  assertRun(await world.run("stop", "--group", "g"), 1, "only until this node restarts");
+  assertEquals(world.running, "");
+  assertRun(await world.run("start", "--group", "g"), 1, "only until this node restarts");
+  await world.runs("1:v1 1:v1");
+});
