@@ -58,8 +58,12 @@ export function forIsolation(files: FileSystem, processes: Processes): FileSyste
       orInPool(processes, files.rename(from, to), () => {
         return confined(commonParent(from, to)).rename(from, to);
       }),
-    syncDirectory: (path) =>
-      orInPool(processes, files.syncDirectory(path), () => confined(path).syncDirectory(path)),
+    syncDirectory: (path, options) =>
+      orInPool(
+        processes,
+        files.syncDirectory(path, options),
+        () => confined(path).syncDirectory(path),
+      ),
     async remove(path) {
       if (await removeEntry(path)) return;
       await setMode(path, 0o700);

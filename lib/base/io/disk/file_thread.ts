@@ -65,8 +65,15 @@ export class FileThread implements BulkFiles {
 
   /** Resolves to `undefined` if the runtime cannot start a thread. */
   static async start(): Promise<FileThread | undefined> {
-    const thread = new FileThread();
-    return await thread.#call("start").then(() => thread, () => void thread[Symbol.dispose]());
+    let thread: FileThread | undefined;
+    try {
+      thread = new FileThread();
+      await thread.#call("start");
+      return thread;
+    } catch {
+      thread?.[Symbol.dispose]();
+      return undefined;
+    }
   }
 
   async create(path: string, mode: number, contents: AsyncIterable<Uint8Array>): Promise<void> {
