@@ -36,8 +36,8 @@ export const BULK_FROM_FILES = 256;
 export const BULK_FILES = 128;
 /** Files from which a whole file system is flushed: that is then cheaper than a sync for each. */
 export const BATCH_FROM_FILES = 32;
-/** Bytes between two such flushes: each starts a process, but the node's log may wait for them. */
-export const FLUSH_BYTES = 8_388_608;
+/** Bytes between two such flushes: a sync of the node's log may have to wait for twice as many. */
+export const FLUSH_BYTES = 2_097_152;
 /** Milliseconds after which a flush is given up for a sync of each file: senders wait for 20 s. */
 export const SLOW_FLUSH_MS = 5_000;
 /** Bytes that a file system takes for a file besides its contents, as an estimate. */
