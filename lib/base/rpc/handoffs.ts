@@ -2,7 +2,7 @@ import {
   CALL_TIMEOUT_MAX_MS,
   type Clock,
   ClusterError,
-  encodeJson,
+  encodedLength,
   type Json,
   type Millis,
   onAbort,
@@ -119,7 +119,7 @@ export class Handoffs {
     const { handoff, ...meta } = options.meta ?? {};
     const hasReply = handoff !== "no-reply";
     const isForward = meta["forwards"] !== undefined;
-    const characters = encodeJson([body, meta]).length;
+    const characters = encodedLength([body, meta]);
     const backlog = this.#backlogs.get(service) ?? emptyBacklog();
     if (!hasReply && (backlog.active >= QUEUED_CALLS || backlog.paused > 0)) {
       throw new ClusterError("OVERLOADED", `The queue of "${service}" is full`);

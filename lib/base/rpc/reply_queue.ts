@@ -3,12 +3,12 @@ import {
   copyJson,
   EncodedJson,
   FRAME_BYTES,
-  joinJson,
   type Link,
   LINK_QUEUE_BYTES,
   type Message,
   OUTCOME_UNKNOWN,
   piecesBytes,
+  piecesLength,
 } from "../core/mod.ts";
 
 /** The memory left for replies that wait, shared by all connections of a node. */
@@ -27,9 +27,9 @@ export class ReplyQueue {
   readonly #link: Link;
   /**
    * Serialized, because a handler may change an object after it has returned it. A message with
-   * `EncodedJson` in it is also copied, so that it is sent without parsing.
+   * `EncodedJson` in it is copied instead, so that it is sent without parsing.
    */
-  readonly #waiting: { text: string; carried: Message | undefined; budget: ReplyBudget }[] = [];
+  readonly #waiting: { reply: string | Message; length: number; budget: ReplyBudget }[] = [];
   #isPaused = false;
 
   /** Starts empty. */
@@ -50,25 +50,25 @@ export class ReplyQueue {
   send(message: Message, budget: ReplyBudget): void {
     if (!this.#mustWait) return this.#write(message);
     const pieces = EncodedJson.split(message);
-    const text = joinJson(pieces);
-    const isTooLarge = text.length * 3 > FRAME_BYTES && piecesBytes(pieces) > FRAME_BYTES;
+    const length = piecesLength(pieces);
+    const isTooLarge = length * 3 > FRAME_BYTES && piecesBytes(pieces) > FRAME_BYTES;
     // The link refuses it with the usual error.
     if (isTooLarge) return this.#write(message);
-    if (text.length > budget.characters && message.type !== "error") {
+    if (length > budget.characters && message.type !== "error") {
       throw new ClusterError(
         "OVERLOADED",
         "The call ran, but too many replies are waiting to be read: make fewer large calls at once",
         { ...OUTCOME_UNKNOWN, retryable: false },
       );
     }
-    budget.characters -= text.length;
-    const carried = typeof pieces === "string" ? undefined : copyJson(message);
-    this.#waiting.push({ text, carried, budget });
+    budget.characters -= length;
+    const reply = typeof pieces === "string" ? pieces : copyJson(message);
+    this.#waiting.push({ reply, length, budget });
   }
 
   /** Discards what waits, once the connection has closed. */
   clear(): void {
-    for (const { text, budget } of this.#waiting.splice(0)) budget.characters += text.length;
+    for (const { length, budget } of this.#waiting.splice(0)) budget.characters += length;
   }
 
   get #mustWait(): boolean {
@@ -88,9 +88,9 @@ export class ReplyQueue {
     while (!this.#isPaused) {
       const next = this.#waiting.shift();
       if (next === undefined) return this.#link.resume();
-      next.budget.characters += next.text.length;
-      if (next.carried === undefined) this.#write(JSON.parse(next.text), next.text);
-      else this.#write(next.carried);
+      next.budget.characters += next.length;
+      if (typeof next.reply === "string") this.#write(JSON.parse(next.reply), next.reply);
+      else this.#write(next.reply);
     }
   }
 }

@@ -12,7 +12,7 @@ import {
 } from "../core/mod.ts";
 import { decodePayload, type Mode, textOfPayload, WireError } from "./frame_decoder.ts";
 import { OPENING_BRACE, OPENING_BRACKET } from "./json_text.ts";
-import { BATCH_MESSAGES, SMALL_FIELDS_BYTES, TYPE_CHARACTERS } from "./limits.ts";
+import { BATCH_BYTES, BATCH_MESSAGES, SMALL_FIELDS_BYTES, TYPE_CHARACTERS } from "./limits.ts";
 import { isCostlyJson, parseMessages, PiecewiseMessages } from "./message_parser.ts";
 import { respelledJson } from "./respelled_json.ts";
 
@@ -212,11 +212,16 @@ function textWithout(bytes: Uint8Array, whole: LargeValue, holes: readonly Large
   return text + decodePayload(bytes.subarray(from, whole.end));
 }
 
-/** Each value is decoded alone: a slice of the frame's text would keep all of that in memory. */
+/**
+ * Each value is copied or decoded alone, so that it keeps neither the frame nor the read buffer in
+ * memory. One that fits a batch becomes text, because batches are joined as strings.
+ */
 function insert(bytes: Uint8Array, { value, steps }: Cut, parsed: Parsed): void {
   const { start, end, depth } = value;
   let parent = parsed as Record<string | number, unknown>;
   for (const step of steps.slice(0, -1)) parent = parent[step] as typeof parent;
-  const text = decodePayload(bytes.subarray(start, end));
-  parent[steps.at(-1) as string | number] = new EncodedJson(text, end - start, depth);
+  const json = bytes.subarray(start, end);
+  const kept = json.length > BATCH_BYTES ? EncodedJson.fromUtf8(json, depth) : undefined;
+  parent[steps.at(-1) as string | number] = kept ??
+    new EncodedJson(decodePayload(json), json.length, depth);
 }

@@ -6,8 +6,10 @@ import {
   type JsonPieces,
   type Message,
   piecesBytes,
+  piecesLength,
   utf8Bytes,
   WRITE_CHUNK_BYTES,
+  writePieces,
 } from "../core/mod.ts";
 import { BATCH_BYTES, BATCH_MESSAGES } from "./limits.ts";
 import { HEADER_BYTES, type Mode } from "./frame_decoder.ts";
@@ -238,12 +240,7 @@ export class FrameEncoder {
 
   #writePieces({ pieces, bytes }: LongMessage, from: number): number | undefined {
     if (this.#buffer.length - from < bytes) return undefined;
-    let at = from;
-    for (const piece of pieces) {
-      const text = typeof piece === "string" ? piece : piece.text;
-      at += this.#text.encodeInto(text, this.#buffer.subarray(at)).written;
-    }
-    return at - from;
+    return writePieces(pieces, this.#buffer.subarray(from));
   }
 }
 
@@ -260,8 +257,6 @@ export function checkFrameSize(bytes: number, type: string, limit: number): void
 function queuedFormOf(message: Message): Queued {
   const pieces = EncodedJson.split(message);
   if (typeof pieces === "string") return pieces;
-  // Joining strings copies nothing until the result is read.
-  const text = joinJson(pieces);
-  const { length } = text;
-  return length <= BATCH_BYTES ? text : { pieces, length, bytes: piecesBytes(pieces) };
+  const length = piecesLength(pieces);
+  return length <= BATCH_BYTES ? joinJson(pieces) : { pieces, length, bytes: piecesBytes(pieces) };
 }

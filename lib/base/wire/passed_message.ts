@@ -5,10 +5,12 @@ import {
   EncodedJson,
   FRAME_BYTES,
   joinJson,
+  type JsonPieces,
   type Message,
   MESSAGE_DEPTH,
   nestingFault,
   piecesBytes,
+  piecesLength,
 } from "../core/mod.ts";
 import { carriedLine } from "./carried_values.ts";
 import { WireError } from "./frame_decoder.ts";
@@ -20,7 +22,7 @@ import { parseFromNode } from "./message_parser.ts";
  * but its carried values are not checked again.
  */
 export class PassedMessage {
-  readonly #text: string;
+  readonly #pieces: string | JsonPieces;
   /** A copy that shares the message's carried values, if it has any. */
   readonly #copy: Message | undefined;
 
@@ -28,9 +30,8 @@ export class PassedMessage {
   constructor(message: Message, json?: string) {
     const hasText = json !== undefined && !(message["body"] instanceof EncodedJson);
     const pieces = hasText ? json : EncodedJson.split(message);
-    // Joining strings copies nothing until the result is read.
-    this.#text = joinJson(pieces);
-    if (this.#text.length * BYTES_PER_UNIT > FRAME_BYTES) {
+    this.#pieces = pieces;
+    if (this.characters * BYTES_PER_UNIT > FRAME_BYTES) {
       checkFrameSize(piecesBytes(pieces), message.type, FRAME_BYTES);
     }
     this.#copy = typeof pieces === "string" ? undefined : copyJson(message);
@@ -38,7 +39,7 @@ export class PassedMessage {
 
   /** The length of its JSON. */
   get characters(): number {
-    return this.#text.length;
+    return piecesLength(this.#pieces);
   }
 
   /** The message, with carried values only where `carrier` takes them; or why it is invalid. */
@@ -47,9 +48,9 @@ export class PassedMessage {
     const isReady = copy !== undefined && nestingFault(copy, MESSAGE_DEPTH) === undefined &&
       carriesOnlyAt(carrier?.carried(copy) ?? [], copy, "");
     if (isReady) return copy;
+    const text = joinJson(this.#pieces);
     try {
-      return (carrier && carriedLine(this.#text, carrier)) ??
-        parseFromNode(this.#text, false) as Message;
+      return (carrier && carriedLine(text, carrier)) ?? parseFromNode(text, false) as Message;
     } catch (error) {
       if (error instanceof WireError) return error.message;
       throw error;

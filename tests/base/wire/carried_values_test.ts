@@ -5,7 +5,9 @@ import {
   carriedJson,
   type Carrier,
   copyToSend,
+  decodeUtf8,
   EncodedJson,
+  encodedLength,
   encodedSize,
   encodeJson,
   inexactNumberIn,
@@ -17,9 +19,17 @@ import {
   tryParseJson,
   utf8Bytes,
 } from "../../../lib/base/core/mod.ts";
+import { decodedLength } from "../../../lib/base/core/text/utf8.ts";
 import { ReadScheduler } from "../../../lib/base/io/read_scheduler.ts";
 import { TimedParser } from "../../../lib/base/io/timed_parser.ts";
-import { carriedLine, FrameDecoder, FrameEncoder, type Mode } from "../../../lib/base/wire/mod.ts";
+import {
+  carriedLine,
+  FrameDecoder,
+  FrameEncoder,
+  type Mode,
+  parseCarrying,
+} from "../../../lib/base/wire/mod.ts";
+import { BATCH_BYTES } from "../../../lib/base/wire/limits.ts";
 import { respelledJson } from "../../../lib/base/wire/respelled_json.ts";
 import { jsonBytes, jsonEquals } from "../../../lib/cluster/state/store/mod.ts";
 import { anyCodePoint } from "../../support/any_code_point.ts";
@@ -146,6 +156,47 @@ Deno.test("a repeated key among many, and invalid UTF-8, are not carried", () =>
   bytes[100] = 0xff;
   assertEquals(carriedJson(bytes), undefined);
   assertEquals(read(frame(bytes), CARRIER), read(frame(bytes)));
+});
+
+Deno.test("UTF-8 is checked and measured as decoding it would", () => {
+  const edges = [0x7f, 0x80, 0x8f, 0x90, 0x9f, 0xa0, 0xbf, 0xc0, 0xc1, 0xc2, 0xdf, 0xe0, 0xed];
+  const anyEdge = fc.constantFrom(...edges, 0xef, 0xf0, 0xf4, 0xf5);
+  const anyPart = fc.oneof(
+    fc.string({ unit: anyCodePoint }).map((text) => TEXT.encode(text)),
+    fc.nat(17).map((count) => TEXT.encode("a".repeat(count))),
+  );
+  const check = (bytes: Uint8Array) =>
+    assertEquals(decodedLength(bytes), decodeUtf8(bytes)?.length);
+  const anyBytes = fc.array(anyEdge, { maxLength: 4 }).map((bytes) => Uint8Array.from(bytes));
+  const property = fc.property(fc.tuple(anyPart, anyBytes, anyPart), (parts) => check(join(parts)));
+  fc.assert(property, { seed: 131, numRuns: 3_000 });
+  for (let first = 0xbf; first <= 0xff; first++) {
+    for (const second of edges) {
+      for (const size of [1, 2, 3, 4]) {
+        check(Uint8Array.of(first, second, 0x80, 0xbf).slice(0, size));
+      }
+    }
+  }
+});
+
+Deno.test("a value too long for a batch is checked, and outlives the buffer that it was read from", () => {
+  const body = { text: "aé東😀\ufffd".repeat(BATCH_BYTES / 4) };
+  const text = JSON.stringify({ type: "call", body });
+  const bytes = TEXT.encode(text);
+  const message = parseCarrying(bytes, "frames", CARRIER, false).next().value as Message;
+  assertInstanceOf(message["body"], EncodedJson);
+  bytes[100] = 0xff;
+  assertEquals(read(frame(bytes), CARRIER), read(frame(bytes)));
+  bytes.fill(0);
+  // The first round's `encodeJson` turns the value's bytes into text.
+  for (let round = 0; round < 2; round++) {
+    const encoder = new FrameEncoder();
+    encoder.add(message);
+    assertEquals(join(takeAll(encoder)).join(), frame(text).join());
+    assertEquals([encodedLength(message), encodedSize(message)], [text.length, bytes.length]);
+    assertEquals(plainJson(message["body"]), body);
+    assertEquals(encodeJson(message), text);
+  }
 });
 
 Deno.test("carrying changes no message and no error, in frames, batches and lines", () => {

@@ -1,8 +1,11 @@
 import { utf8Bytes } from "../text/text.ts";
+import { decodedLength } from "../text/utf8.ts";
 
 /** Stands in for an {@linkcode EncodedJson} while the value around it is encoded. */
 const MARKER = "\u0000carried";
 const MARKER_JSON = JSON.stringify(MARKER);
+const ENCODER = new TextEncoder();
+const DECODER = new TextDecoder();
 
 /** JSON in pieces, to be joined or written in order. */
 export type JsonPieces = readonly (string | EncodedJson)[];
@@ -10,21 +13,36 @@ export type JsonPieces = readonly (string | EncodedJson)[];
 /**
  * A value that is carried as its JSON, so that it is not parsed and encoded again at each step.
  * It is immutable, and can be shared.
+ *
+ * It holds either text or UTF-8, never both. Reading `text` turns it into text for good, so code
+ * that only measures or writes it uses `length`, `bytes` and `writeTo`.
  */
 export class EncodedJson {
   /** What `toJSON` has met. It is set only during the `JSON.stringify` of `split`. */
   static #met: EncodedJson[] | undefined;
-  /** Exactly what `JSON.stringify` writes for the value. */
-  readonly text: string;
   /** The levels of arrays and objects in it; 0 also if its maker answers for the nesting. */
   readonly depth: number;
+  #json: string | Uint8Array;
+  #length: number;
   #bytes: number | undefined;
 
   /** Trusts its arguments. For text from outside, use `carriedJson`. */
   constructor(text: string, bytes?: number, depth = 0) {
-    this.text = text;
     this.depth = depth;
+    this.#json = text;
+    this.#length = text.length;
     this.#bytes = bytes;
+  }
+
+  /** Keeps a copy of canonical JSON's bytes. Returns `undefined` if they are not UTF-8. */
+  static fromUtf8(bytes: Uint8Array, depth: number): EncodedJson | undefined {
+    const length = decodedLength(bytes);
+    if (length === undefined) return undefined;
+    const encoded = new EncodedJson("", bytes.length, depth);
+    // The `slice` of a Node.js `Buffer` would not copy.
+    encoded.#json = new Uint8Array(bytes);
+    encoded.#length = length;
+    return encoded;
   }
 
   /**
@@ -53,6 +71,16 @@ export class EncodedJson {
     }
   }
 
+  /** Exactly what `JSON.stringify` writes for the value. */
+  get text(): string {
+    return this.#json = this.#decoded();
+  }
+
+  /** The length of the text. */
+  get length(): number {
+    return this.#length;
+  }
+
   /** The size of the text in UTF-8. */
   get bytes(): number {
     return this.#bytes ??= utf8Bytes(this.text);
@@ -60,7 +88,18 @@ export class EncodedJson {
 
   /** Parses the text. Each call returns a new copy. */
   parse<Value = unknown>(): Value {
-    return JSON.parse(this.text);
+    return JSON.parse(this.#decoded());
+  }
+
+  /** Writes its UTF-8 to the start of `room`, which must hold it. Returns the size. */
+  writeTo(room: Uint8Array): number {
+    if (typeof this.#json === "string") return writeText(this.#json, room);
+    room.set(this.#json);
+    return this.#json.length;
+  }
+
+  #decoded(): string {
+    return typeof this.#json === "string" ? this.#json : DECODER.decode(this.#json);
   }
 
   /** Lets a plain `JSON.stringify` write the right text, slowly. */
@@ -87,6 +126,30 @@ export function piecesBytes(pieces: string | JsonPieces): number {
   return bytes;
 }
 
+/** The length that {@linkcode joinJson}'s result would have. */
+export function piecesLength(pieces: string | JsonPieces): number {
+  if (typeof pieces === "string") return pieces.length;
+  let length = 0;
+  for (const piece of pieces) length += piece.length;
+  return length;
+}
+
+/** Writes pieces as UTF-8 to the start of `room`, which must hold them. Returns their size. */
+export function writePieces(pieces: JsonPieces, room: Uint8Array): number {
+  let at = 0;
+  for (const piece of pieces) {
+    const rest = room.subarray(at);
+    at += typeof piece === "string" ? writeText(piece, rest) : piece.writeTo(rest);
+  }
+  return at;
+}
+
+function writeText(text: string, room: Uint8Array): number {
+  const { read, written } = ENCODER.encodeInto(text, room);
+  if (read < text.length) throw new RangeError("The JSON is larger than its measured size");
+  return written;
+}
+
 /** `JSON.stringify` that parses no `EncodedJson`, and writes `undefined` as `null`. */
 export function encodeJson(value: unknown): string {
   return value instanceof EncodedJson ? value.text : joinJson(EncodedJson.split(value));
@@ -95,6 +158,11 @@ export function encodeJson(value: unknown): string {
 /** The size of {@linkcode encodeJson}'s result in UTF-8, without reading any `EncodedJson`. */
 export function encodedSize(value: unknown): number {
   return value instanceof EncodedJson ? value.bytes : piecesBytes(EncodedJson.split(value));
+}
+
+/** The length of {@linkcode encodeJson}'s result, without reading any `EncodedJson`. */
+export function encodedLength(value: unknown): number {
+  return piecesLength(EncodedJson.split(value));
 }
 
 /** A copy of a value as JSON would carry it, which shares the `EncodedJson`s in it. */

@@ -1,5 +1,6 @@
+import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
-import type { Json } from "../../core/mod.ts";
+import { EncodedJson, type Json, piecesBytes, writePieces } from "../../core/mod.ts";
 
 /** The latest snapshot, as the `meta` table has it. */
 export type SnapshotRow = {
@@ -16,7 +17,18 @@ export interface LogRow {
   checksum: number;
 }
 
+/**
+ * A value's JSON for a row. With `EncodedJson` in it, that is UTF-8, so that nothing is decoded.
+ * Insert it with `CAST(? AS TEXT)`.
+ */
+export function rowJson(value: unknown): string | Uint8Array {
+  const pieces = EncodedJson.split(value);
+  if (typeof pieces === "string") return pieces;
+  const bytes = Buffer.allocUnsafe(piecesBytes(pieces));
+  return bytes.subarray(0, writePieces(pieces, bytes));
+}
+
 /** A CRC-32 of a row's key and content. */
-export function checksumOf(place: string, text: string): number {
+export function checksumOf(place: string, text: string | Uint8Array): number {
   return crc32(text, crc32(place));
 }

@@ -6,24 +6,26 @@ import { folderFailure } from "./folder_files.ts";
 /** Milliseconds that one transaction spends on deleting: far less than a heartbeat interval. */
 export const DELETE_MS = 10;
 
+type SqlValue = number | string | Uint8Array;
+
 /** Runs cached statements on a data directory's database. Every failure is `STORE_FAILED`. */
 export class Sql {
   readonly #folder: string;
   readonly #database: DatabaseSync;
   readonly #statements = new Map<string, StatementSync>();
   /** The statements of the open transaction, if there is one. */
-  #transaction: { sql: string; values: (number | string)[] }[] | undefined;
+  #transaction: { sql: string; values: SqlValue[] }[] | undefined;
 
   constructor(folder: string, database: DatabaseSync) {
     this.#folder = folder;
     this.#database = database;
   }
 
-  /** The size of the strings that the open transaction has used. */
+  /** The size of the strings and bytes that the open transaction has used. */
   get transactionBytes(): number {
     let bytes = 0;
     for (const { values } of this.#transaction ?? []) {
-      for (const value of values) if (typeof value === "string") bytes += Buffer.byteLength(value);
+      for (const value of values) if (typeof value !== "number") bytes += Buffer.byteLength(value);
     }
     return bytes;
   }
@@ -50,7 +52,7 @@ export class Sql {
   }
 
   /** Returns the number of changed rows. */
-  run(sql: string, ...values: (number | string)[]): number {
+  run(sql: string, ...values: SqlValue[]): number {
     this.#transaction?.push({ sql, values });
     return Number(this.#use(sql, (statement) => statement.run(...values)).changes);
   }

@@ -3,7 +3,6 @@ import {
   type BlobStore,
   type ClusterError,
   type DiskSpace,
-  encodeJson,
   IMAGE_USERS_FORMAT,
   isInteger,
   isJsonObject,
@@ -22,7 +21,7 @@ import { FolderRecord } from "./folder_record.ts";
 import { GroupCommit } from "./group_commit.ts";
 import { IN_USE, inspectFolder } from "./inspect_folder.ts";
 import { openDatabase } from "./open_database.ts";
-import { checksumOf, type LogRow, type SnapshotRow } from "./rows.ts";
+import { checksumOf, type LogRow, rowJson, type SnapshotRow } from "./rows.ts";
 import { SpaceReserve } from "./space_reserve.ts";
 import { DELETE_MS, Sql } from "./sql.ts";
 import { SqliteBlobs } from "./sqlite_blobs.ts";
@@ -35,6 +34,8 @@ const DELETE_CHUNKS = `DELETE FROM chunks WHERE rowid IN
 /** A row that reaches beyond the index stays whole: its earlier entries are never read. */
 const DELETE_ENTRIES = `DELETE FROM log WHERE last <= ? AND first IN
   (SELECT first FROM log ORDER BY first LIMIT ${DELETE_ROWS})`;
+const INSERT_CHUNK = "INSERT INTO chunks VALUES (?, ?, CAST(? AS TEXT), ?)";
+const INSERT_ENTRIES = "INSERT INTO log VALUES (?, ?, CAST(? AS TEXT), ?)";
 const NEXT_ENTRIES = `SELECT first, last, entries, checksum FROM log
   WHERE first > ? AND last > ? ORDER BY first LIMIT 1`;
 
@@ -230,9 +231,9 @@ export class SqliteStore implements Store {
       this.#raiseFormat();
       for (const [at, chunk] of chunks.entries()) {
         const part = first + at;
-        const text = encodeJson(chunk);
+        const text = rowJson(chunk);
         const checksum = checksumOf(`chunk ${index} ${part}`, text);
-        this.#sql.run("INSERT INTO chunks VALUES (?, ?, ?, ?)", index, part, text, checksum);
+        this.#sql.run(INSERT_CHUNK, index, part, text, checksum);
       }
     });
   }
@@ -339,9 +340,9 @@ export class SqliteStore implements Store {
     const last = entries.at(-1)?.index;
     if (first === undefined || last === undefined) return;
     this.#raiseFormat();
-    const text = encodeJson(entries);
+    const text = rowJson(entries);
     const checksum = checksumOf(`log ${first} ${last}`, text);
-    this.#sql.run("INSERT INTO log VALUES (?, ?, ?, ?)", first, last, text, checksum);
+    this.#sql.run(INSERT_ENTRIES, first, last, text, checksum);
   }
 
   #truncate(from: number): void {

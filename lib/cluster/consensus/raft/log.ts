@@ -1,4 +1,4 @@
-import { encodeJson, invariant } from "../../../base/core/mod.ts";
+import { encodedLength, invariant } from "../../../base/core/mod.ts";
 import type { Entry, Index, Term } from "./entry.ts";
 
 /** Bytes that an entry takes on the wire in addition to its data. */
@@ -58,7 +58,7 @@ export class RaftLog {
       invariant(entry.index === this.lastIndex + 1, "a log has no gaps");
       invariant(entry.term >= this.lastTerm, "terms in a log never decrease");
       this.#entries.push(entry);
-      this.#bytes.push(ENTRY_OVERHEAD_BYTES + encodeJson(entry.data).length);
+      this.#bytes.push(ENTRY_OVERHEAD_BYTES + encodedLength(entry.data));
     }
   }
 

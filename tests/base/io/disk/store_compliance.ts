@@ -1,5 +1,5 @@
 import { assertEquals, assertThrows } from "@std/assert";
-import type { Json, Store } from "../../../../lib/base/core/mod.ts";
+import { EncodedJson, type Json, plainJson, type Store } from "../../../../lib/base/core/mod.ts";
 
 /** An entry as consensus hands it to a store. */
 export function entry(index: number, term = 1, data: Json = `command ${index}`): StoredEntry {
@@ -62,6 +62,19 @@ export function testStore(kind: string, open: () => { store: Store; end(): void 
       [term, votedFor, snapshot, kept],
       store.isDurable ? written : Array(4).fill(undefined),
     );
+  });
+
+  test("carried values are loaded as the values that they stand for", (store) => {
+    const text = JSON.stringify({ note: "é東😀\0" });
+    const forms = [new EncodedJson(text), EncodedJson.fromUtf8(new TextEncoder().encode(text), 1)];
+    const data = { é: forms } as unknown as Json;
+    const plain = { é: [JSON.parse(text), JSON.parse(text)] };
+    store.persist({ vote: { term: 1, votedFor: "a" }, snapshot: metaOf(0) });
+    store.persist({ entries: [entry(1, 1, data)] });
+    assertEquals(store.load()?.entries, store.isDurable ? [entry(1, 1, plain)] : undefined);
+    store.saveChunks(1, 0, [data]);
+    store.compact(1, metaOf(1));
+    assertEquals(plainJson([...store.latestSnapshot()?.chunks ?? []]), [plain]);
   });
 
   test("the commit index is loaded with the log, also from a snapshot", (store) => {
