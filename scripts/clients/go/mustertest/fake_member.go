@@ -28,6 +28,12 @@ type Event struct {
 	Body  json.RawMessage
 }
 
+// An eventRun has one Body, or the Bodies of consecutive events of its topic.
+type eventRun struct {
+	Event
+	Bodies []json.RawMessage
+}
+
 // An Enqueued is a job that was put in a queue.
 type Enqueued struct {
 	Queue, ID, Key, Group string
@@ -134,13 +140,20 @@ func (f *fakeMember) answer(m fakeMessage) (any, error) {
 	case m.Stream:
 		return nil, f.unsupported("streams and subscriptions")
 	case m.Service == "muster.publish":
-		request, err := muster.As[struct{ Events []Event }](m.Body, nil)
-		for _, event := range request.Events {
-			if !topicName.MatchString(event.Topic) {
-				return nil, badRequest(fmt.Sprintf("Invalid topic %q", event.Topic))
+		request, err := muster.As[struct{ Events []eventRun }](m.Body, nil)
+		var events []Event
+		for _, run := range request.Events {
+			if !topicName.MatchString(run.Topic) {
+				return nil, badRequest(fmt.Sprintf("Invalid topic %q", run.Topic))
+			}
+			if run.Bodies == nil {
+				events = append(events, run.Event)
+			}
+			for _, body := range run.Bodies {
+				events = append(events, Event{run.Topic, body})
 			}
 		}
-		f.locked(func() { f.events = append(f.events, request.Events...) })
+		f.locked(func() { f.events = append(f.events, events...) })
 		return muster.Fields{"deliveries": 0, "jobs": 0}, err
 	case m.Service == "muster.queue":
 		request, _ := muster.As[queueRequest](m.Body, nil)
