@@ -35,6 +35,7 @@ func NewClient(addresses ...string) *Client {
 
 // Client returns a client that uses the worker's own node and rights, so it needs no address or
 // token. It has calls, streams, keys, transactions, queues and events, but no Serve or watches.
+// Each call returns a new one, whose Flush knows only its own events.
 func (w *Worker) Client() *Client { return &Client{worker: w.node} }
 
 // Secure sets Config.Token and Config.Authority, which may be nil. Call it before the first use.
