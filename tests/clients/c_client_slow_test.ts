@@ -1,4 +1,4 @@
-import { assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { X509Certificate } from "node:crypto";
 import { newAuthority, newKeyPair, signMember } from "../../lib/base/io/tls/authority.ts";
 import { pinOf, publicKeyOf } from "../../lib/base/io/tls/public_key.ts";
@@ -171,6 +171,21 @@ testWith(["cc", "cJSON"], "a C client conforms under sanitizers", async (folder,
       await client.do("pipeline", [200, 1]);
       held.answer.resolve("answered");
       assertEquals(await Promise.race([held.told.promise, closed.then(() => "closed")]), "closed");
+    });
+
+    await test.step("closing gives up the events of a refused request", async () => {
+      let isRefused = false;
+      let repeats = 0;
+      await using proxy = await lossyProxy(node.address, ({ service, body }) => {
+        if (service !== "muster.publish") return;
+        if ((body as { events: Json[] }).events.length > 1) isRefused = true;
+        else if (isRefused && ++repeats < 8) proxy.silence();
+      });
+      proxy.hideMembers();
+      await using leaving = start([proxy.address]);
+      const events = Array.from({ length: 500 }, () => ["a..b", null]);
+      await assertRejects(() => leaving.do("publish-queued", [events, "close"]), Error, "ended");
+      assert(repeats > 0 && repeats < 8, `${repeats} were sent again`);
     });
 
     await test.step("lost answers repeat no effect, and a subscription moves", async () => {

@@ -38,6 +38,15 @@ static void fail(muster_publisher *self, muster_error *error, int count) {
     self->failure = error;
 }
 
+/* Once closing has had its time, counts these unsent events as lost, and returns true. */
+static bool give_up_if_ending(muster_publisher *self, const cJSON *events) {
+    pthread_mutex_lock(&self->client->mutex);
+    bool is_ending = self->is_ending;
+    if (is_ending) self->lost += cJSON_GetArraySize(events);
+    pthread_mutex_unlock(&self->client->mutex);
+    return is_ending;
+}
+
 /* Takes an array of events. */
 static void send_events(muster_publisher *self, cJSON *events) {
     cJSON *request = muster_new_object();
@@ -49,8 +58,10 @@ static void send_events(muster_publisher *self, cJSON *events) {
         (muster_is_invalid(error) || strcmp(error->code, "FORBIDDEN") == 0)) {
         /* The member has published none of them, because of one. */
         muster_error_free(error);
-        while (events->child)
+        while (events->child) {
+            if (give_up_if_ending(self, events)) break;
             send_events(self, muster_array_of(cJSON_DetachItemFromArray(events, 0)));
+        }
     } else if (error) {
         const cJSON *unstored = cJSON_GetObjectItem(error->details, "unstored");
         if (unstored) count = cJSON_GetArraySize(unstored);
