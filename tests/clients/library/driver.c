@@ -66,7 +66,16 @@ static cJSON *pipeline(muster_client *client, int count, int window, muster_erro
     return cJSON_CreateNumber(matched);
 }
 
+/* ThreadSanitizer runs no handler in a thread that waits in getline, so main blocks SIGINT. */
+static void mask_interrupt(int how) {
+    sigset_t set;
+    sigemptyset(&set);
+    sigaddset(&set, SIGINT);
+    pthread_sigmask(how, &set, NULL);
+}
+
 static cJSON *call_until_interrupted(muster_pending *call, muster_error **error) {
+    mask_interrupt(SIG_UNBLOCK);
     while (call && !is_interrupted) {
         if (muster_wait_any(&call, 1, 10) == 0) return muster_finish(call, error);
     }
@@ -281,6 +290,7 @@ int main(int count, char **words) {
         fclose(file);
     }
     sigaction(SIGINT, &(struct sigaction){.sa_handler = interrupt, .sa_flags = SA_RESTART}, NULL);
+    mask_interrupt(SIG_BLOCK);
     char *line = NULL;
     for (size_t size = 0; getline(&line, &size, stdin) > 0;) {
         pthread_t thread;
