@@ -76,7 +76,7 @@ testWith(NEEDS, "the installed libraries run their manual pages", async (cwd, te
 
     await test.step(`the clients print what the pages say, ${kind}`, async () => {
       const jobs = ["jobs.py", "jobs.go", "jobs_workflow.py", "jobs_workflow.go"];
-      for (const file of ["app.py", "async_app.py", ...jobs, "app.go", "client.c"]) {
+      for (const file of ["app.py", "async_app.py", ...jobs, "jobs_mail.c", "app.go", "client.c"]) {
         const shown = Deno.readTextFileSync(`${cwd}/${file}`).match(/(?<= => ).*/g);
         // Defining a queue needs the right to operate.
         const rights = kind === "secured" && file.startsWith("jobs") &&

@@ -98,7 +98,7 @@ async function buildC({ root, label }: Tree, clients: string): Promise<string[]>
   const driver = `${DRIVERS}/driver.c`;
   const inputs = [readTree(root, ["scripts/clients/c"]), Deno.readTextFileSync(driver)];
   const hasFlush = Deno.readTextFileSync(`${clients}/c/muster.h`).includes("muster_flush(");
-  const flags = hasFlush ? "-O2" : "-O2 -DWITHOUT_FLUSH";
+  const flags = hasFlush ? "-O2" : "-O2 -DOLD_LIBRARY";
   const script = `cc ${flags} -pthread -I"$0" "$0"/*.c "$1" -o driver -lcjson -ldl`;
   const compile = (cwd: string) => outputOf(["sh", "-c", script, `${clients}/c`, driver], cwd);
   return [`${await sharedDirectory(`matrix-${label}-c`, inputs, compile)}/driver`];

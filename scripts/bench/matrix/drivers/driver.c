@@ -75,17 +75,29 @@ static void put(batch *b) {
     check(error);
 }
 
+static bool take_ticket(batch *b) { return atomic_fetch_add(&b->tickets, 1) < b->count; }
+
+/* The loop of docs/c.md. A thread takes a job only if it has a ticket for it. */
 static void work(batch *b) {
-    muster_error *error;
-    muster_job *job = muster_dequeue(b->client, b->name, TIMEOUT_MS, &error);
-    check(error);
-    require(job != NULL, "A job is missing");
-    add(b, field(muster_job_message(job), "body"));
-    check(muster_settle(job, MUSTER_JOB_DONE, NULL));
+    for (muster_job *job = NULL;;) {
+        muster_error *error = NULL;
+        if (!job) job = muster_dequeue(b->client, b->name, TIMEOUT_MS, &error);
+        check(error);
+        require(job != NULL, "A job is missing");
+        add(b, field(muster_job_message(job), "body"));
+#ifndef OLD_LIBRARY /* It has no muster_settle_and_take. */
+        if (take_ticket(b)) {
+            check(muster_settle_and_take(&job, MUSTER_JOB_DONE, NULL));
+            continue;
+        }
+#endif
+        check(muster_settle(job, MUSTER_JOB_DONE, NULL));
+        return;
+    }
 }
 
 static void publish(batch *b) {
-#ifdef WITHOUT_FLUSH /* The library of an older revision can only wait for each event. */
+#ifdef OLD_LIBRARY /* The library of an older revision can only wait for each event. */
     for (int sent = 0; sent < b->count; sent++) {
         muster_error *error;
         cJSON_Delete(muster_post(b->client, b->name, b->value, false, NULL, &error));
@@ -115,7 +127,7 @@ static void read_stream(batch *b, const cJSON *request) {
 
 static void *loop(void *data) {
     batch *b = data;
-    while (atomic_fetch_add(&b->tickets, 1) < b->count) b->action(b);
+    while (take_ticket(b)) b->action(b);
     return NULL;
 }
 
