@@ -88,7 +88,7 @@ async function orderInTurn(
     failure = await program.orderForGood(order, sharedAt);
   }
   if (typeof failure !== "string" || order === "restart") return;
-  const message = `The ${order} holds only until this node restarts. ${failure}`;
+  const message = `The ${order} took effect, but only until this node restarts. ${failure}`;
   throw new ClusterError("STORE_FAILED", message);
 }
 
