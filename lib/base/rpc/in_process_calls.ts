@@ -167,14 +167,14 @@ export class InProcessCalls implements Swept {
   }
 
   #expire(now: Millis): Millis {
-    let earliest = Infinity;
     for (const [context, { deadline, timeoutMs, fate: { isUnstarted } }] of this.#running) {
-      if (deadline > now) earliest = Math.min(earliest, deadline);
-      else {
-        const sentTo = isUnstarted ? undefined : { name: undefined };
-        this.#abandon(context, timedOut(context.service, timeoutMs, sentTo));
-      }
+      if (deadline > now) continue;
+      const sentTo = isUnstarted ? undefined : { name: undefined };
+      this.#abandon(context, timedOut(context.service, timeoutMs, sentTo));
     }
+    // An abandoned handler may have started calls, which the loop above need not have seen.
+    let earliest = Infinity;
+    for (const { deadline } of this.#running.values()) earliest = Math.min(earliest, deadline);
     return earliest;
   }
 }

@@ -1,5 +1,5 @@
-/** The minimum of insertions between rebuilds. */
-const FEWEST_ENTRIES = 4_096;
+/** The minimum of insertions between rebuilds: few, because an entry may hold a large body. */
+const FEWEST_ENTRIES = 64;
 /** Insertions per copied entry, which keeps the amortized cost of rebuilds small. */
 const ENTRIES_PER_COPY = 4;
 
