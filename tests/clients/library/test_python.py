@@ -38,6 +38,30 @@ publish(3000)
 atexit.register(publish, 6000)
 """
 
+DAEMON_PUBLISHER = """
+import muster, threading
+client, started = muster.Client(), threading.Event()
+def publish():
+    while True:
+        client.publish_nowait("endless")
+        started.set()
+threading.Thread(target=publish, daemon=True).start()
+started.wait()
+"""
+
+# The tracer stands for a signal handler that runs before every line.
+INTERRUPTED_PUBLISHER = """
+import muster, sys
+client = muster.Client()
+def flush(frame, *_):
+    client.flush()
+    return flush if frame.f_globals["__name__"] == "muster._publisher" else None
+client.publish_nowait("interrupted")
+sys.settrace(flush)
+for _ in range(3):
+    client.publish_nowait("interrupted")
+"""
+
 
 class Blocking(unittest.TestCase):
     def setUp(self):
@@ -137,6 +161,12 @@ class Blocking(unittest.TestCase):
             self.client.publish("exit", "end")
             heard = list(iter(lambda: next(events).body, "end"))
         self.assertEqual(heard, list(range(9000)))
+
+    def test_the_events_of_a_daemon_thread_do_not_keep_a_process_alive(self):
+        subprocess.run([sys.executable, "-Bc", DAEMON_PUBLISHER], timeout=30, check=True)
+
+    def test_a_signal_handler_can_flush_in_the_midst_of_publishing(self):
+        subprocess.run([sys.executable, "-Bc", INTERRUPTED_PUBLISHER], timeout=30, check=True)
 
     def test_a_wrong_token_is_reported_and_not_retried(self):
         wrong = os.environ["MUSTER_TOKEN"][:-40] + "0" * 40
@@ -355,6 +385,15 @@ class Handlers(unittest.TestCase):
             queue.result(jobs.pop(3).id, timeout=30)
         lengths = [len(queue.result(job.id, timeout=30)) for job in jobs]
         self.assertEqual(lengths, [0, 1, 2, 4, 5, 6, 7])
+
+    @mock.patch("muster._consumer.SETTLEMENT_BYTES", 1)
+    @mock.patch("muster._consumer.GATHER_S", 30)
+    def test_settlements_that_exceed_a_request_do_not_wait_for_the_next_jobs(self):
+        queue = self.client.queue("overflowing")
+        queue.create()
+        jobs = queue.put_many(muster.NewJob(n) for n in range(8))
+        self.pool.submit(queue.work, lambda job: job.body < 4 or self.stop.wait(), 4, self.stop)
+        self.assertEqual([queue.result(job.id, timeout=20) for job in jobs[:4]], [True] * 4)
 
     def test_closing_a_subscription_counts_what_it_drops(self):
         with self.client.subscribe("drop.a") as events, self.client.subscribe("drop.b") as marker:

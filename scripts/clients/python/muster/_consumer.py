@@ -166,6 +166,10 @@ class Consumer:
                     take["max"] = self._worker.free_slots
                     batch = self._next_batch()
                     self._is_take_due = bool(batch)  # Without settlements, this take waits.
+                    has_more = bool(self._unsent)
+                if has_more:  # New jobs could fill every slot, and the rest would wait for them.
+                    self._send_batch(deadline, {"op": "settle"}, batch)
+                    continue
                 if batch:
                     reply = self._send_batch(deadline, take, batch)
                 else:

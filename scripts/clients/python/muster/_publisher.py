@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import atexit
 import math
 import sys
 import threading
@@ -10,7 +9,7 @@ from collections import deque
 from contextlib import suppress
 from itertools import groupby
 from operator import itemgetter
-from typing import Any, Callable
+from typing import Any, Callable, Tuple
 
 from ._codec import EncodedBody, encode_part
 from ._connector import Connector
@@ -31,26 +30,23 @@ BODIES_DEPTH = 5  # The level of the array of bodies in a message.
 _SENDER = "muster-events"
 _WHOLE_REFUSALS = ("BAD_REQUEST", "TOO_LARGE", "FORBIDDEN")
 
-
-class EventBatch:
-    def __init__(self) -> None:
-        self.events: list[tuple[str, bytes]] = []  # Topics and encoded bodies.
-        self.bytes = 0
-        self.queued_at = steady_time()
+QueuedEvent = Tuple[str, bytes, int, float]  # Topic, encoded body, size, and time of queueing.
 
 
 class Publisher:
-    """Sends one request at a time, which keeps the order. Meanwhile the next ones fill."""
+    """Sends one request at a time, which keeps the order. Meanwhile the next events queue."""
 
     def __init__(self, connector: Connector, timeout: float) -> None:
         self._connector, self._timeout = connector, timeout
-        self._batches: deque[EventBatch] = deque()
+        self._events: deque[QueuedEvent] = deque()
         self._queued = self._answered = 0  # The bytes so far.
-        self._is_sending = False
+        self._is_sending = self._has_seen_exit = False
+        # The sender never waits for it: its holder may be in a signal handler that flushes.
+        self._queueing = threading.RLock()
         self._failure: ClusterError | None = None  # Since the last flush, with `_lost` events.
         self._lost = 0
         self._warned_at = -math.inf
-        self._mutex = threading.RLock()  # Guards the fields above.
+        self._mutex = threading.RLock()  # Guards the three fields above.
         self._more = Inbox()
         self._waiters: list[Inbox] = []
 
@@ -66,23 +62,27 @@ class Publisher:
             reason = f'An event on "{topic}" has {len(data)} bytes; the limit is {EVENT_BYTES}'
             raise ClusterError("TOO_LARGE", reason)
         size = len(topic) + len(data)
-        with self._mutex:
-            if not self._is_sending:
-                # Not a daemon, so that the process waits for it, also one of `multiprocessing`.
-                threading.Thread(target=self._send_all, name=_SENDER, daemon=False).start()
-                self._is_sending = True
-            batch = self._batches[-1] if self._batches else None
-            if (
-                batch is None
-                or batch.bytes + size > EVENT_BATCH_BYTES
-                or len(batch.events) == REQUEST_EVENTS
-            ):
-                batch = EventBatch()
-                self._batches.append(batch)
-                self._more.put(True)
-            batch.events.append((topic, data))
-            batch.bytes += size
-            self._queued += size
+        event = (topic, data, size, steady_time())
+        with self._queueing:
+            if (self._is_sending and not self._has_seen_exit) or self._start_sender():
+                self._events += (event,)  # After a call of `append`, Ctrl-C could skip the count.
+                self._queued += size
+                if len(self._events) == 1:
+                    self._more.put(True)
+                return
+        complete(self.wait_for_answers(Deadline(None)))
+        if outage := self._send([event]):
+            raise outage
+
+    def _start_sender(self) -> bool:
+        """Returns False during the exit: the sender must end, even if a daemon thread goes on."""
+        if _is_exiting():
+            return False
+        if not self._is_sending:
+            # Not a daemon, so that the process waits for it, also one of `multiprocessing`.
+            threading.Thread(target=self._send_all, name=_SENDER, daemon=False).start()
+            self._is_sending = True
+        return True
 
     async def wait_for_room(self, deadline: Deadline) -> None:
         await self._wait_until(lambda: self.has_room, deadline)
@@ -113,27 +113,40 @@ class Publisher:
 
     def _send_all(self) -> None:
         outage: ClusterError | None = None
-        while batch := self._next_batch():
+        while self._wait_for_events():
+            self._has_seen_exit = _is_exiting()
+            batch, size = self._next_batch()
             # Otherwise each batch of a backlog would wait out a timeout of its own.
-            if outage and steady_time() - batch.queued_at >= self._timeout:
-                self._lose(len(batch.events), ClusterError(outage.code, outage.message, True))
+            if outage and steady_time() - batch[0][3] >= self._timeout:
+                self._lose(len(batch), ClusterError(outage.code, outage.message, True))
             else:
-                outage = self._send(batch.events)
-            self._answered += batch.bytes
+                outage = self._send(batch)
+            self._answered += size
             for waiter in self._waiters[:]:
                 waiter.put(None)
 
-    def _next_batch(self) -> EventBatch | None:
-        while True:
+    def _wait_for_events(self) -> bool:
+        # It takes every wakeup, so that they do not pile up.
+        while not self._events or not self._more.items.empty():
             is_idle = Deadline(SENDER_IDLE_S).receive(self._more) is None
-            with self._mutex:
-                if self._batches:
-                    return self._batches.popleft()
-                if is_idle:
-                    self._is_sending = False
-                    return None
+            if is_idle and self._queueing.acquire(blocking=False):
+                self._is_sending = has_events = bool(self._events)
+                self._queueing.release()
+                return has_events
+        return True
 
-    def _send(self, events: list[tuple[str, bytes]]) -> ClusterError | None:
+    def _next_batch(self) -> tuple[list[QueuedEvent], int]:
+        batch: list[QueuedEvent] = []
+        size = 0
+        for _ in range(min(len(self._events), REQUEST_EVENTS)):
+            grown = size + self._events[0][2]
+            if grown > EVENT_BATCH_BYTES and batch:
+                break
+            batch.append(self._events.popleft())
+            size = grown
+        return batch, size
+
+    def _send(self, events: list[QueuedEvent]) -> ClusterError | None:
         """Returns the error if no member has answered."""
         try:
             runs = [
@@ -154,7 +167,7 @@ class Publisher:
                 error.details.pop("outcome", None)
             self._lose(len(error.details.pop("unstored")), error)
             return None
-        is_topic_forbidden = error.code == "FORBIDDEN" and len({topic for topic, _ in events}) == 1
+        is_topic_forbidden = error.code == "FORBIDDEN" and len({each[0] for each in events}) == 1
         is_refused = error.code in _WHOLE_REFUSALS and not error.in_doubt
         if is_refused and len(events) > 1 and not is_topic_forbidden:
             # One bad event refuses the whole request, so the others are sent without it.
@@ -176,9 +189,10 @@ class Publisher:
             print(f"muster: Cannot publish events: {error}", file=sys.stderr)
 
 
-@atexit.register
-def _wait_for_senders() -> None:
-    """For the events of the program's own exit handlers, which run after threads were joined."""
-    for thread in threading.enumerate():
-        if thread.name == _SENDER:
-            thread.join()
+def _is_exiting() -> bool:
+    """Whether only daemon threads and exit handlers of the program still run."""
+    main = threading.main_thread()
+    return not main.is_alive() and all(
+        thread.daemon or thread is main or thread.name == _SENDER
+        for thread in threading.enumerate()
+    )
