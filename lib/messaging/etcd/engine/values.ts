@@ -1,5 +1,11 @@
 import type { EtcdEvent, EtcdKeyValue, EtcdLeaseId } from "../../../base/etcd_protocol/mod.ts";
-import { inexactNumberIn, isJsonObject, type Json, type Sendable } from "../../../base/core/mod.ts";
+import {
+  EncodedJson,
+  inexactNumberIn,
+  isJsonObject,
+  type Json,
+  type Sendable,
+} from "../../../base/core/mod.ts";
 import {
   entryOf,
   jsonBytes,
@@ -62,6 +68,7 @@ function leaseOf(lease: EtcdLeaseId): { lease?: number } {
 }
 
 function canonicalText(value: Json): string {
+  if (value instanceof EncodedJson) return canonicalText(value.parse<Json>());
   if (Array.isArray(value)) return `[${value.map(canonicalText).join()}]`;
   // In JSON -0 is 0, as `JSON.stringify` writes it.
   if (!isJsonObject(value)) return JSON.stringify(value);

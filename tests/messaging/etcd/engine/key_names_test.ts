@@ -1,4 +1,5 @@
 import { assertEquals } from "@std/assert";
+import { EncodedJson } from "../../../../lib/base/core/mod.ts";
 import { KeyNames } from "../../../../lib/messaging/etcd/engine/key_names.ts";
 import { decodeValue, encodeValue } from "../../../../lib/messaging/etcd/engine/values.ts";
 
@@ -29,4 +30,10 @@ Deno.test("equal values are the same text, and what is not JSON shows as bytes",
   assertEquals(decodeValue(new Uint8Array([0xff, 0x00])), { $bytes: "/wA=" });
   assertEquals(decodeValue(new TextEncoder().encode("plain")), { $bytes: "cGxhaW4=" });
   assertEquals(decodeValue(new TextEncoder().encode(encodeValue("\ud800"))), "\ud800");
+});
+
+Deno.test("a carried value is stored like the plain one", () => {
+  const carried = new EncodedJson('{"b":1,"a":2}') as never;
+  assertEquals(encodeValue(carried), '{"a":2,"b":1}');
+  assertEquals(encodeValue({ list: [carried] }), '{"list":[{"a":2,"b":1}]}');
 });
