@@ -1,11 +1,12 @@
-import type {
-  Address,
-  Link,
-  LinkFailure,
-  LinkHandler,
-  Message,
-  Network,
-  Standing,
+import {
+  type Address,
+  type Link,
+  type LinkFailure,
+  type LinkHandler,
+  type Message,
+  messageOf,
+  type Network,
+  type Standing,
 } from "../base/core/mod.ts";
 import { PassedMessage } from "../base/wire/mod.ts";
 
@@ -101,9 +102,13 @@ class InProcessLink implements Link {
     while (!this.#isPaused && this.#handler !== undefined) {
       const passed = this.#inbox.shift();
       if (passed === undefined) return this.#endIfClosed(this.#handler);
-      const message = passed.read(this.#handler.carrier);
-      if (typeof message === "string") this.close(message);
-      else this.#handler.message(message, passed.characters);
+      try {
+        const message = passed.read(this.#handler.carrier);
+        if (typeof message === "string") this.close(message);
+        else this.#handler.message(message, passed.characters);
+      } catch (error) {
+        this.close(`The connection broke: ${messageOf(error)}`);
+      }
     }
   }
 
