@@ -87,7 +87,7 @@ export class HttpPart implements Part {
     this.#log = new EventLog(ids.next());
     this.#feeds = new LiveFeeds(clock, this.#log);
     const isSecured = node.options.certified !== undefined;
-    const dial = inProcessDial((link) => parts.acceptor.receive(link), isSecured);
+    const dial = inProcessDial(clock, (link) => parts.acceptor.receive(link), isSecured);
     this.#clients = new ClientPool(
       clock,
       (token) => world.connect(node.local.ownAddress.local, token, dial),

@@ -1,6 +1,8 @@
 import {
   type Address,
+  type Clock,
   type Link,
+  LINK_HIGH_WATER_BYTES,
   type LinkFailure,
   type LinkHandler,
   type Message,
@@ -9,6 +11,7 @@ import {
   type Standing,
 } from "../base/core/mod.ts";
 import { PassedMessage } from "../base/wire/mod.ts";
+import { DELIVERY_SLICE_MS } from "./limits.ts";
 
 /**
  * Dials a node from within its own process. Its connections are ordinary clients' in all but the
@@ -16,11 +19,15 @@ import { PassedMessage } from "../base/wire/mod.ts";
  *
  * @param isSecured whether the node must demand a token, as it does over TLS.
  */
-export function inProcessDial(accept: (link: Link) => void, isSecured: boolean): Network["dial"] {
+export function inProcessDial(
+  clock: Pick<Clock, "now">,
+  accept: (link: Link) => void,
+  isSecured: boolean,
+): Network["dial"] {
   return (address, _timeout, handler) => {
     const immediate = setImmediate(() => {
       const standing = isSecured ? { standing: "stranger" } as const : undefined;
-      const accepted: InProcessLink = new InProcessLink(address, () => dialled, standing);
+      const accepted: InProcessLink = new InProcessLink(address, () => dialled, clock, standing);
       const dialled: InProcessLink = new InProcessLink(address, () => accepted);
       accept(accepted);
       handler.connected(dialled);
@@ -30,29 +37,50 @@ export function inProcessDial(accept: (link: Link) => void, isSecured: boolean):
 }
 
 /**
- * One end of a link without a socket, which passes carried values on as they are. It is always
- * writable: the other end takes all messages in the next turn, and only a handshake pauses it.
+ * One end of a link without a socket, which passes carried values on as they are.
+ *
+ * The node's end takes requests for a slice of each turn, so the gateway may have to wait for room.
+ * The gateway's end takes all messages in the next turn, so the node never waits.
  */
 class InProcessLink implements Link {
   readonly mode = "frames";
   readonly isInProcess = true;
-  readonly isWritable = true;
   readonly local: Address;
   readonly remote: Address;
   readonly standing: Standing | undefined;
   batch = false;
   readonly #other: () => InProcessLink;
+  /** Times the slices of the node's end. */
+  readonly #clock: Pick<Clock, "now"> | undefined;
+  /** The other end's callbacks, which wait for room in the inbox. */
+  readonly #drained: Array<() => void> = [];
   #handler: LinkHandler | undefined;
   /** What has arrived and is not delivered yet. */
   #inbox: PassedMessage[] = [];
+  #inboxCharacters = 0;
   #failure: LinkFailure | undefined;
   #isPaused = false;
   #isScheduled = false;
 
-  constructor(address: Address, other: () => InProcessLink, standing?: Standing) {
+  constructor(
+    address: Address,
+    other: () => InProcessLink,
+    clock?: Pick<Clock, "now">,
+    standing?: Standing,
+  ) {
     this.local = this.remote = address;
     this.standing = standing;
     this.#other = other;
+    this.#clock = clock;
+  }
+
+  get isWritable(): boolean {
+    return this.#other().#hasRoom;
+  }
+
+  get #hasRoom(): boolean {
+    return this.#clock === undefined || this.#failure !== undefined ||
+      this.#inboxCharacters < LINK_HIGH_WATER_BYTES;
   }
 
   attach(handler: LinkHandler): void {
@@ -62,15 +90,18 @@ class InProcessLink implements Link {
 
   send(message: Message, json?: string): boolean {
     if (this.#failure !== undefined) return false;
-    this.#other().#inbox.push(new PassedMessage(message, json));
-    this.#other().#schedule();
-    return true;
+    const [other, passed] = [this.#other(), new PassedMessage(message, json)];
+    other.#inbox.push(passed);
+    other.#inboxCharacters += passed.characters;
+    other.#schedule();
+    return other.#hasRoom;
   }
 
   flush(): void {}
 
   drained(callback: () => void): void {
-    queueMicrotask(callback);
+    if (this.isWritable) queueMicrotask(callback);
+    else this.#other().#drained.push(callback);
   }
 
   pause(): void {
@@ -99,9 +130,17 @@ class InProcessLink implements Link {
 
   #deliver(): void {
     this.#isScheduled = false;
+    this.#deliverSlice();
+    if (this.#hasRoom) this.#drained.splice(0).forEach((callback) => queueMicrotask(callback));
+  }
+
+  #deliverSlice(): void {
+    const clock = this.#clock;
+    const until = (clock?.now() ?? 0) + DELIVERY_SLICE_MS;
     while (!this.#isPaused && this.#handler !== undefined) {
       const passed = this.#inbox.shift();
       if (passed === undefined) return this.#endIfClosed(this.#handler);
+      this.#inboxCharacters -= passed.characters;
       try {
         const message = passed.read(this.#handler.carrier);
         if (typeof message === "string") this.close(message);
@@ -109,6 +148,7 @@ class InProcessLink implements Link {
       } catch (error) {
         this.close(`The connection broke: ${messageOf(error)}`);
       }
+      if (clock !== undefined && clock.now() >= until) return this.#schedule();
     }
   }
 

@@ -10,6 +10,8 @@ export const POLL_BODY_BYTES = 65_536;
 export const STREAM_QUIET_MS = 15_000;
 /** Milliseconds for a body to arrive: enough for the largest at 1 Mbit/s. */
 export const HTTP_BODY_MS = 10_000;
+/** Milliseconds for which the node takes requests in one turn: as long as from a socket. */
+export const DELIVERY_SLICE_MS = 2;
 /** Concurrent event streams: each open console has one, and clusters have fewer users. */
 export const HTTP_STREAMS = 128;
 /** Bytes of a request's body: as much as a frame between members. */
