@@ -3202,6 +3202,7 @@ class Publisher:
         self._is_sending = self._has_seen_exit = False
         # The sender never waits for it: its holder may be in a signal handler that flushes.
         self._queueing = threading.RLock()
+        self._sender = threading.Lock()  # A signal handler that publishes can start a second one.
         self._failure: ClusterError | None = None  # Since the last flush, with `_lost` events.
         self._lost = 0
         self._warned_at = -math.inf
@@ -3239,7 +3240,7 @@ class Publisher:
             return False
         if not self._is_sending:
             # Not a daemon, so that the process waits for it, also one of `multiprocessing`.
-            threading.Thread(target=self._send_all, name=_SENDER, daemon=False).start()
+            threading.Thread(target=self._send_alone, name=_SENDER, daemon=False).start()
             self._is_sending = True
         return True
 
@@ -3269,6 +3270,10 @@ class Publisher:
                 await deadline.wait(waiter)
         finally:
             self._waiters.remove(waiter)
+
+    def _send_alone(self) -> None:
+        with self._sender:
+            self._send_all()
 
     def _send_all(self) -> None:
         outage: ClusterError | None = None
