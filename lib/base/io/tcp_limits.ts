@@ -18,6 +18,8 @@ export const MUCH_BYTES = 16_384;
 
 /** The frame length from which every parse is timed. Of shorter frames every eighth is sampled. */
 export const TIMED_CHARACTERS = 2_048;
+/** Bytes of a frame past which values are carried: most shorter frames are batches of small ones. */
+export const SCANNED_BYTES = 4_096;
 
 /** Frames between clock readings, which each cost a tenth of a frame. */
 export const FRAMES_A_LOOK = 8;

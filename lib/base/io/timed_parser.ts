@@ -1,4 +1,4 @@
-import { CARRIED_BYTES, type Carrier, type Millis } from "../core/mod.ts";
+import type { Carrier, Millis } from "../core/mod.ts";
 import {
   type FrameDecoder,
   isCostlyJson,
@@ -9,7 +9,13 @@ import {
   textOfPayload,
 } from "../wire/mod.ts";
 import { type ReadScheduler, TimeBudget } from "./read_scheduler.ts";
-import { FRAMES_A_LOOK, PARSE_BURST_MS, PARSE_SHARE, TIMED_CHARACTERS } from "./tcp_limits.ts";
+import {
+  FRAMES_A_LOOK,
+  PARSE_BURST_MS,
+  PARSE_SHARE,
+  SCANNED_BYTES,
+  TIMED_CHARACTERS,
+} from "./tcp_limits.ts";
 
 type Parsed = ReturnType<typeof parseMessages>;
 
@@ -49,7 +55,7 @@ export class TimedParser {
     const payload = decoder.nextPayload();
     if (payload === undefined) return undefined;
     const mode = decoder.mode ?? "frames";
-    if (carrier !== undefined && payload.length > CARRIED_BYTES) {
+    if (carrier !== undefined && payload.length > SCANNED_BYTES) {
       this.characters = payload.length;
       // The link reads nothing while a frame is unfinished, so the payload stays valid.
       return this.#begin(parseCarrying(payload, mode, carrier, mayBatch, this.checksNumbers));

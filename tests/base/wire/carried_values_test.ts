@@ -1,7 +1,6 @@
 import { assert, assertEquals, assertInstanceOf, assertStrictEquals } from "@std/assert";
 import fc from "fast-check";
 import {
-  CARRIED_BYTES,
   carriedJson,
   type Carrier,
   copyToSend,
@@ -21,6 +20,7 @@ import {
 } from "../../../lib/base/core/mod.ts";
 import { decodedLength } from "../../../lib/base/core/text/utf8.ts";
 import { ReadScheduler } from "../../../lib/base/io/read_scheduler.ts";
+import { SCANNED_BYTES } from "../../../lib/base/io/tcp_limits.ts";
 import { TimedParser } from "../../../lib/base/io/timed_parser.ts";
 import {
   carriedLine,
@@ -36,7 +36,8 @@ import { anyCodePoint } from "../../support/any_code_point.ts";
 import { frame, join, takeAll } from "../../support/feed.ts";
 
 const TEXT = new TextEncoder();
-const PAD = JSON.stringify("é".repeat(CARRIED_BYTES));
+/** Large enough that any frame with it is scanned. */
+const PAD = JSON.stringify("é".repeat(SCANNED_BYTES / 2));
 const CARRIER: Carrier = {
   carries: (type) => type !== "other",
   carried: ({ type }) => ({ call: ["body"], put: ["body.jobs[].body"] })[type],

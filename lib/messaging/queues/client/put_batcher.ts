@@ -1,4 +1,4 @@
-import { type Clock, ClusterError, encodeJson, type Millis } from "../../../base/core/mod.ts";
+import { type Clock, ClusterError, encodedLength, type Millis } from "../../../base/core/mod.ts";
 import {
   type EnqueuedJob,
   type NewJob,
@@ -80,7 +80,7 @@ export class PutBatcher {
   }
 
   #batchFor(queue: string, job: NewJob): Batch {
-    const { length } = encodeJson(job);
+    const length = encodedLength(job);
     const characters = length > LONE_CHARACTERS ? Infinity : length;
     let batch = this.#open;
     if (

@@ -5,6 +5,7 @@ import {
   copyToSend,
   EncodedJson,
   isInteger,
+  type Json,
   type Millis,
   type Ports,
   RequestYielder,
@@ -48,26 +49,35 @@ export function copyRequest<Request extends QueueRequest>(
   request: Request,
   passing: ValuePassing = MEMBER_VALUES,
 ): Request {
-  const encoded = request.op === "put"
-    ? { ...request, jobs: encodeEach(request.jobs, "body", passing) }
+  const copy = request.op === "put"
+    ? copyAround(request, "jobs", "body", passing)
     : request.op === "settle"
-    ? { ...request, settle: encodeEach(request.settle, "result", passing) }
-    : request;
-  return parseQueueRequest(copyToSend(encoded)) as Request;
+    ? copyAround(request, "settle", "result", passing)
+    : copyToSend(request);
+  return parseQueueRequest(copy) as Request;
 }
 
-/** Encodes a field of each item, up to the first that is small or invalid. */
-function encodeEach(items: unknown, field: string, passing: ValuePassing): unknown {
-  if (!Array.isArray(items)) return items;
-  const encoded: unknown[] = [];
+/**
+ * Like `copyToSend`, but copies a field of each item in a list on its own, so that a large one can
+ * stay encoded. After the first small one, copying the rest together is faster.
+ */
+function copyAround(request: object, list: string, field: string, passing: ValuePassing): unknown {
+  const items = (request as Record<string, unknown>)[list];
+  if (!Array.isArray(items)) return copyToSend(request);
+  const values: Json[] = [];
+  const rest = [...items];
   for (const item of items) {
     // An accessor or a class may do anything, which is for `copyToSend` to judge.
     if (item?.constructor !== Object || "toJSON" in item) break;
     const value = encodedCopy(Object.getOwnPropertyDescriptor(item, field)?.value, passing);
+    if (value === undefined || value === null) break;
+    rest[values.length] = { ...item, [field]: null };
+    values.push(value);
     if (!(value instanceof EncodedJson)) break;
-    encoded.push({ ...item, [field]: value });
   }
-  return encoded.length === 0 ? items : encoded.concat(items.slice(encoded.length));
+  const copy = copyToSend({ ...request, [list]: rest });
+  values.forEach((value, index) => copy[list]![index][field] = value);
+  return copy;
 }
 
 /** Sends a program's requests to an engine that retries them. */
