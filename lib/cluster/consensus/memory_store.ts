@@ -1,6 +1,7 @@
 import {
   blobBytes,
   type BlobStore,
+  blobString,
   ClusterError,
   type Json,
   type LogChange,
@@ -89,7 +90,7 @@ class MemoryBlobs implements BlobStore {
     }
     for (const [id, text] of blobs) {
       this.#bytes += blobBytes(text) - blobBytes(this.#texts.get(id));
-      this.#texts.set(id, text);
+      this.#texts.set(id, blobString(text));
     }
   }
 

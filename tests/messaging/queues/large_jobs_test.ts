@@ -2,6 +2,7 @@ import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
 import {
   carriedJson,
   ClusterError,
+  EncodedJson,
   type Json,
   SeededRandom,
   sleep,
@@ -20,12 +21,18 @@ import { LocalCluster } from "../../support/local_cluster.ts";
 import { REGISTRY, START, Table } from "./table/table.ts";
 
 const TEXT = 'é"\\\n東😀'.repeat(300);
-const VALUES: Json[] = [TEXT, { text: TEXT, numbers: [0.1, -1e-7] }, [[TEXT]]];
+/** The last is long enough to be kept as bytes. */
+const VALUES: Json[] = [TEXT, { text: TEXT, numbers: [0.1, -1e-7] }, [[TEXT.repeat(4)]]];
 
 function carried(value: Json): Json {
   const encoded = carriedJson(JSON.stringify(value));
   assert(encoded !== undefined);
   return encoded as unknown as Json;
+}
+
+function asBytes(value: Json): Json {
+  const { text, depth } = carried(value) as unknown as EncodedJson;
+  return EncodedJson.fromUtf8(new TextEncoder().encode(text), depth) as unknown as Json;
 }
 
 const nested = (levels: number): Json => levels === 0 ? TEXT : [nested(levels - 1)];
@@ -53,6 +60,7 @@ Deno.test("a replica's state does not depend on the form of bodies and results",
   const parsed = stateAfter((value) => value, true);
   assertEquals(stateAfter(carried, false), parsed);
   assertEquals(stateAfter(carried, true), parsed);
+  assertEquals(stateAfter(asBytes, false), parsed);
 });
 
 Deno.test("a carried body is refused, and read, like a parsed one", () => {
@@ -63,9 +71,11 @@ Deno.test("a carried body is refused, and read, like a parsed one", () => {
   };
   for (const body of [nested(33), "é".repeat(BODY_BYTES / 2), '"'.repeat(261_000)]) {
     assertEquals(refusalOf(carried(body)), refusalOf(body));
+    assertEquals(refusalOf(asBytes(body)), refusalOf(body));
   }
   const sealed = { "muster.xatmi": { replyqueue: "replies" }, text: TEXT };
   assertEquals(queuesNamedBy(carried(sealed)), ["replies"]);
+  assertEquals(queuesNamedBy(asBytes(sealed)), ["replies"]);
   assertEquals(queuesNamedBy(carried([sealed])), []);
 });
 

@@ -1,4 +1,5 @@
 import {
+  blobString,
   type Json,
   type Random,
   randomBelow,
@@ -137,7 +138,7 @@ export class DiskContents {
         return;
       }
       case "blobs":
-        for (const [id, text] of record.put) this.blobs.set(id, text);
+        for (const [id, text] of record.put) this.blobs.set(id, blobString(text));
         for (const id of record.deleted) this.blobs.delete(id);
         return;
       case "adopt":

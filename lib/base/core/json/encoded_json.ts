@@ -38,9 +38,21 @@ export class EncodedJson {
   static fromUtf8(bytes: Uint8Array, depth: number): EncodedJson | undefined {
     const length = decodedLength(bytes);
     if (length === undefined) return undefined;
-    const encoded = new EncodedJson("", bytes.length, depth);
     // The `slice` of a Node.js `Buffer` would not copy.
-    encoded.#json = new Uint8Array(bytes);
+    return EncodedJson.#ofUtf8(new Uint8Array(bytes), length, depth);
+  }
+
+  /** Encodes a value as UTF-8, without decoding the `EncodedJson`s in it. Trusts `depth`. */
+  static around(value: unknown, depth: number): EncodedJson {
+    const pieces = [EncodedJson.split(value)].flat();
+    const bytes = new Uint8Array(piecesBytes(pieces));
+    writePieces(pieces, bytes);
+    return EncodedJson.#ofUtf8(bytes, piecesLength(pieces), depth);
+  }
+
+  static #ofUtf8(bytes: Uint8Array, length: number, depth: number): EncodedJson {
+    const encoded = new EncodedJson("", bytes.length, depth);
+    encoded.#json = bytes;
     encoded.#length = length;
     return encoded;
   }
@@ -84,6 +96,16 @@ export class EncodedJson {
   /** The size of the text in UTF-8. */
   get bytes(): number {
     return this.#bytes ??= utf8Bytes(this.text);
+  }
+
+  /** The text or its UTF-8, whichever it holds. The bytes must not be changed. */
+  get content(): string | Uint8Array {
+    return this.#json;
+  }
+
+  /** Whether the text has a substring. */
+  includes(part: string): boolean {
+    return this.#decoded().includes(part);
   }
 
   /** Parses the text. Each call returns a new copy. */

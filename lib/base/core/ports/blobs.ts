@@ -1,7 +1,11 @@
 import type { IdSet } from "../collections/id_set.ts";
+import type { EncodedJson } from "../json/encoded_json.ts";
 
-/** An immutable string of the replicated state, such as a job's body, and its id. */
-export type StoredBlob = readonly [id: number, text: string];
+/** An immutable string of the replicated state. An `EncodedJson` stands for its text. */
+export type BlobText = string | EncodedJson;
+
+/** A blob, such as a job's body, and its id. */
+export type StoredBlob = readonly [id: number, text: BlobText];
 
 /** The blobs that a state refers to at one moment. */
 export interface BlobSet {
@@ -34,7 +38,12 @@ export function textChecksum(text: string): number {
   return sum >>> 0;
 }
 
+/** A blob as a string. */
+export function blobString(text: BlobText): string {
+  return typeof text === "string" ? text : text.text;
+}
+
 /** The approximate memory that a blob takes in a map. */
-export function blobBytes(text: string | undefined): number {
+export function blobBytes(text: BlobText | undefined): number {
   return text === undefined ? 0 : text.length + 64;
 }

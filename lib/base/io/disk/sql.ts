@@ -6,7 +6,8 @@ import { folderFailure } from "./folder_files.ts";
 /** Milliseconds that one transaction spends on deleting: far less than a heartbeat interval. */
 export const DELETE_MS = 10;
 
-type SqlValue = number | string | Uint8Array;
+/** A parameter of a statement. */
+export type SqlValue = number | string | Uint8Array;
 
 /** Runs cached statements on a data directory's database. Every failure is `STORE_FAILED`. */
 export class Sql {
@@ -57,11 +58,11 @@ export class Sql {
     return Number(this.#use(sql, (statement) => statement.run(...values)).changes);
   }
 
-  row(sql: string, ...values: (number | string)[]): Record<string, unknown> | undefined {
+  row(sql: string, ...values: SqlValue[]): Record<string, unknown> | undefined {
     return this.#use(sql, (statement) => statement.get(...values));
   }
 
-  rows(sql: string, ...values: (number | string)[]): unknown[] {
+  rows(sql: string, ...values: SqlValue[]): unknown[] {
     return this.#use(sql, (statement) => statement.all(...values));
   }
 

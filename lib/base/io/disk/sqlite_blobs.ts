@@ -2,7 +2,7 @@ import type { BlobStore, StoredBlob } from "../../core/mod.ts";
 import { diskRoom } from "./disk_space.ts";
 import { folderDamage } from "./folder_files.ts";
 import { checksumOf } from "./rows.ts";
-import { DELETE_MS, type Sql } from "./sql.ts";
+import { DELETE_MS, type Sql, type SqlValue } from "./sql.ts";
 
 const CREATE_TABLE = `CREATE TABLE IF NOT EXISTS blobs (
   id INTEGER PRIMARY KEY, checksum INTEGER NOT NULL, escaped INTEGER NOT NULL, text TEXT NOT NULL
@@ -17,13 +17,14 @@ const NEXT_IDS = `SELECT json_group_array(id) AS ids, max(id) AS last
   FROM (SELECT id FROM ${CHECKSUMS} WHERE id > ? ORDER BY id LIMIT 65536)`;
 const FREE_BYTES = `SELECT freelist_count * page_size AS bytes
   FROM pragma_freelist_count, pragma_page_size`;
+const ROW = "(?, ?, ?, CAST(? AS TEXT))";
 /** Rows in one insert: a statement for each row takes three times as long. */
 const INSERT_ROWS = 32;
 /** `IGNORE` cannot abort, so SQLite needs no statement journal, which could be a temporary file. */
-const INSERT = `INSERT OR IGNORE INTO blobs VALUES ${Array(INSERT_ROWS).fill("(?, ?, ?, ?)")}`;
+const INSERT = `INSERT OR IGNORE INTO blobs VALUES ${Array(INSERT_ROWS).fill(ROW)}`;
 /** Compares the content too: a damaged row keeps its checksum. */
-const IS_STORED = "SELECT 1 FROM blobs WHERE id = ? AND checksum = ? AND escaped = ? AND text = ?";
-const REPLACE = "REPLACE INTO blobs VALUES (?, ?, ?, ?)";
+const IS_STORED = `SELECT 1 FROM blobs WHERE (id, checksum, escaped, text) = ${ROW}`;
+const REPLACE = `REPLACE INTO blobs VALUES ${ROW}`;
 
 /** The `blobs` table, created with its first row. SQLite reuses the pages of deleted rows. */
 export class SqliteBlobs implements BlobStore {
@@ -75,7 +76,7 @@ export class SqliteBlobs implements BlobStore {
       for (let at = 0; at < blobs.length; at += INSERT_ROWS) {
         const rows = blobs.slice(at, at + INSERT_ROWS).map(rowOf);
         const inserted = rows.length === INSERT_ROWS
-          ? this.#sql.run(INSERT, ...([] as (number | string)[]).concat(...rows))
+          ? this.#sql.run(INSERT, ...([] as SqlValue[]).concat(...rows))
           : 0;
         if (inserted === rows.length) continue;
         // A replay, or a snapshot during a backlog, writes blobs that are already here.
@@ -114,9 +115,10 @@ export class SqliteBlobs implements BlobStore {
   }
 }
 
-function rowOf([id, given]: StoredBlob): (number | string)[] {
-  // Lone surrogates and NUL do not survive as SQLite text.
-  const escaped = Number(!given.isWellFormed() || given.includes("\0"));
-  const text = escaped === 1 ? JSON.stringify(given) : given;
+function rowOf([id, given]: StoredBlob): SqlValue[] {
+  // Lone surrogates and NUL do not survive as SQLite text. `JSON.stringify` writes neither.
+  const isString = typeof given === "string";
+  const escaped = Number(isString && (!given.isWellFormed() || given.includes("\0")));
+  const text = escaped === 1 ? JSON.stringify(given) : isString ? given : given.content;
   return [id, checksumOf(`blob ${id} ${escaped}`, text), escaped, text];
 }

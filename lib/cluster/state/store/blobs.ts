@@ -1,6 +1,8 @@
 import {
   blobBytes,
   type BlobSet,
+  blobString,
+  type BlobText,
   ID_PAGE_WORDS,
   IdSet,
   invariant,
@@ -26,7 +28,7 @@ import {
  */
 export class Blobs {
   readonly #live = new IdSet();
-  readonly #unsaved = new Map<number, string>();
+  readonly #unsaved = new Map<number, BlobText>();
   #unsavedBytes = 0;
   #nextId = 1;
   #count = 0;
@@ -59,7 +61,7 @@ export class Blobs {
    * @param text as JSON no larger than a command may be, so that it fits a frame.
    * @returns its id, the same on every replica and never used again.
    */
-  add(text: string): number {
+  add(text: BlobText): number {
     const id = this.#nextId++;
     this.#live.add(id);
     this.#count++;
@@ -76,7 +78,9 @@ export class Blobs {
 
   /** A blob, or `undefined` once it was dropped. It may read the disk: commands never call it. */
   read(id: number): string | undefined {
-    return this.#unsaved.get(id) ?? (this.#live.has(id) ? this.#readSaved(id) : undefined);
+    const unsaved = this.#unsaved.get(id);
+    if (unsaved !== undefined) return blobString(unsaved);
+    return this.#live.has(id) ? this.#readSaved(id) : undefined;
   }
 
   /** The ids that exist now. Later commands do not change the result. */
@@ -109,7 +113,11 @@ export class Blobs {
       { type: "blob-ids", count: pages.length, items: pageItems(pages) },
     ];
     if (!hasTexts) return sections;
-    return [...sections, { type: "blobs", count, items: this.#items(live, [...this.#unsaved]) }];
+    return [...sections, {
+      type: "blobs",
+      count,
+      items: this.#items(live, new Map(this.#unsaved)),
+    }];
   }
 
   /** Loads items of a snapshot. Returns false if their section is not about blobs. */
@@ -139,10 +147,9 @@ export class Blobs {
     }
   }
 
-  *#items(live: BlobSet, unsaved: readonly StoredBlob[]): Generator<SnapshotItem> {
-    let next = 0;
+  *#items(live: BlobSet, unsaved: ReadonlyMap<number, BlobText>): Generator<SnapshotItem> {
     for (const id of live.ids.range()) {
-      const item = unsaved[next]?.[0] === id ? unsaved[next++] : [id, this.#readSaved(id)];
+      const item = [id, blobString(unsaved.get(id) ?? this.#readSaved(id))];
       yield { item, bytes: Math.max(ITEM_BYTES, 1 + (jsonBytes(item) as number)) };
     }
   }
@@ -152,7 +159,7 @@ export class Blobs {
     return this.source.read(id);
   }
 
-  #hold(id: number, text: string): void {
+  #hold(id: number, text: BlobText): void {
     this.#unsaved.set(id, text);
     this.#unsavedBytes += blobBytes(text);
   }

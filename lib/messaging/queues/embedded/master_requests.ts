@@ -16,6 +16,7 @@ import {
   consumerNotFound,
   isActive,
   logJobs,
+  payloadBytes,
   payloadText,
   type PlainOp,
   type StoredQueue,
@@ -251,7 +252,7 @@ async function publish(
     for (const [at, job] of jobs.entries()) {
       const copies = queues[at]?.length ?? 0;
       growth.jobs += copies;
-      growth.bytes += copies * utf8Bytes(payloadText(job));
+      growth.bytes += copies * payloadBytes(payloadText(job));
     }
     checkPublication(growth.jobs, growth.bytes);
     term.admission.checkFanOut(growth);

@@ -13,7 +13,7 @@ export const SEAL = "muster.xatmi";
 /** The descriptor of a value, if it is sealed. */
 export function descriptorOf(value: Json | undefined): Record<string, Json> | undefined {
   if (value instanceof EncodedJson) {
-    return value.text.includes(SEAL) ? descriptorOf(value.parse<Json>()) : undefined;
+    return value.includes(SEAL) ? descriptorOf(value.parse<Json>()) : undefined;
   }
   return isJsonObject(value) && isJsonObject(value[SEAL]) ? value[SEAL] : undefined;
 }
@@ -29,6 +29,7 @@ export function queueNamedBy(
 
 /** A message's reply queue and failure queue, omitting any that it does not name. */
 export function queuesNamedBy(message: Json): string[] {
+  if (descriptorOf(message) === undefined) return [];
   return [queueNamedBy(message, "replyqueue"), queueNamedBy(message, "failurequeue")]
     .filter((name) => name !== undefined);
 }

@@ -1,4 +1,4 @@
-import type { Millis } from "../../../base/core/mod.ts";
+import type { BlobText, Millis } from "../../../base/core/mod.ts";
 import { suggestion } from "../../../base/core/shapes/mod.ts";
 import { bad, type Blobs, CommandError } from "../../../cluster/state/store/mod.ts";
 import {
@@ -72,7 +72,7 @@ interface PlannedJob {
   readonly queue: StoredQueue;
   readonly job: LoggedJob;
   readonly serial: number;
-  readonly text: string;
+  readonly text: BlobText;
   readonly bytes: number;
   readonly digest: Digest | undefined;
 }
@@ -315,7 +315,7 @@ export class Catalog implements QueueContext {
       enqueued.push({ id: this.idOf(known ?? serial), duplicate: known !== undefined });
       if (known !== undefined) continue;
       const text = payloadText(job);
-      const bytes = payloadBytes(job, text);
+      const bytes = payloadBytes(text);
       planned.push({ queue, job, serial, text, bytes, digest });
       demand.jobs++;
       demand.bytes += bytes;

@@ -1,10 +1,11 @@
 import {
+  blobString,
+  type BlobText,
   ClusterError,
   EncodedJson,
   encodeJson,
   type Json,
   type Millis,
-  piecesBytes,
   utf8Bytes,
 } from "../../../base/core/mod.ts";
 import type { KeyChanges } from "../../../cluster/state/store/mod.ts";
@@ -51,25 +52,16 @@ export interface LoggedJob extends JobOptions {
 }
 
 /** The text that is stored for a job. */
-export function payloadText({ payload }: LoggedJob): string {
+export function payloadText({ payload }: LoggedJob): BlobText {
   if (typeof payload === "string") return payload;
+  if (payload instanceof EncodedJson && payload.depth > 0) return payload;
   const text = encodeJson(payload);
   return text.startsWith('"') ? JSON.parse(text) : text;
 }
 
 /** The size of that text, which counts against the limits of its queue. */
-export function payloadBytes({ payload }: LoggedJob, text: string): number {
-  return payload instanceof EncodedJson && payload.text === text ? payload.bytes : utf8Bytes(text);
-}
-
-/**
- * Encodes a payload around its carried body. `join` copies now. A concatenation would be copied
- * when the blob is saved, which doubles what the garbage collector moves to the old generation.
- */
-function encodedPayload(payload: JobPayload, { depth }: EncodedJson): EncodedJson {
-  const pieces = [EncodedJson.split(payload)].flat();
-  const text = pieces.map((piece) => typeof piece === "string" ? piece : piece.text).join("");
-  return new EncodedJson(text, piecesBytes(pieces), depth + 1);
+export function payloadBytes(text: BlobText): number {
+  return typeof text === "string" ? utf8Bytes(text) : text.bytes;
 }
 
 /** Characters of payload text in one command: escaped and encoded, they still fit a log entry. */
@@ -110,16 +102,16 @@ export function logJobs(
     const allowed = replyQueues && queuesNamedBy(body).filter((name) => replyQueues.includes(name));
     if (allowed?.length) payload.replyQueues = allowed;
     if (traceparent !== undefined) payload.traceparent = traceparent;
-    const encoded = body instanceof EncodedJson ? encodedPayload(payload, body) : undefined;
-    const text = encoded?.text ?? JSON.stringify(payload);
+    const isEncoded = body instanceof EncodedJson;
+    const text = isEncoded ? EncodedJson.around(payload, body.depth + 1) : JSON.stringify(payload);
     // Escaping JSON at most doubles it.
-    const surelyFits = encoded !== undefined && 2 * encoded.bytes < ESCAPED_BYTES;
-    if (!surelyFits && isTooLargeToStore(text)) {
+    const surelyFits = isEncoded && 2 * payloadBytes(text) < ESCAPED_BYTES;
+    if (!surelyFits && isTooLargeToStore(blobString(text))) {
       throw new ClusterError("TOO_LARGE", "The body is too large once its quotes are escaped");
     }
     characters += text.length;
-    const isText = characters <= PAYLOAD_TEXT_CHARACTERS;
-    return { payload: encoded ?? (isText ? text : payload), ...options };
+    const isText = isEncoded || characters <= PAYLOAD_TEXT_CHARACTERS;
+    return { payload: isText ? text : payload, ...options };
   });
   return { jobs: logged, characters };
 }

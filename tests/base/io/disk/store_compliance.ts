@@ -53,6 +53,23 @@ export function testStore(kind: string, open: () => { store: Store; end(): void 
     assertEquals(texts.map((_, at) => blobs.get(at + 1)), texts);
   });
 
+  test("a carried blob is stored as its text, alone and among many", ({ blobs }) => {
+    const text = JSON.stringify({ note: "é東😀\0\ud800" });
+    const asBytes = () => EncodedJson.fromUtf8(new TextEncoder().encode(text), 1)!;
+    const ids = Array.from({ length: 33 }, (_, at) => at + 1);
+    const stored = () => ids.map((id) => [blobs.get(id), blobs.checksum(id)]);
+    blobs.put(ids.map((id) => [id, text]));
+    const expected = stored();
+    for (const form of [asBytes, () => new EncodedJson(text)]) {
+      for (const id of ids) blobs.delete([id]);
+      blobs.put(ids.map((id) => [id, form()]));
+      assertEquals(stored(), expected);
+      blobs.put([[1, "replaced"]]);
+      blobs.put(ids.map((id) => [id, form()]));
+      assertEquals(stored(), expected);
+    }
+  });
+
   test("what is loaded is what was persisted: the vote, the snapshot and the entries", (store) => {
     store.persist({ vote: { term: 3, votedFor: "b" }, snapshot: metaOf(0) });
     store.persist({ entries: entries(1, 2) });
