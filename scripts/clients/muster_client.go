@@ -2067,8 +2067,12 @@ const (
 type jobSteps struct {
 	job        *Job
 	run        *jobRun
-	hasHandler bool     // a job from Take has none, so it cannot park
-	passed     []string // keys in the checkpoint that this run has passed; the job's mutex guards it
+	hasHandler bool // a job from Take has none, so it cannot park
+
+	// The job's mutex guards these.
+	passed      []string                   // keys in the checkpoint that this run has passed
+	decoded     map[string]json.RawMessage // the steps in decodedFrom
+	decodedFrom []byte                     // a copy of the checkpoint, which a handler may change
 
 	// The run's mutex guards the fields below.
 	calls            stepCalls
@@ -2543,7 +2547,7 @@ func (s *jobSteps) saveNotes() error {
 		keys = append(keys, numberedStep+name)
 	}
 	sort.Strings(keys)
-	steps, err := s.saved()
+	steps, err := s.edited()
 	if err != nil {
 		return err
 	}
@@ -2574,11 +2578,28 @@ func (s *jobSteps) saved() (map[string]json.RawMessage, error) {
 	if s.job.Checkpoint == nil || string(s.job.Checkpoint) == "null" {
 		return map[string]json.RawMessage{}, nil
 	}
+	if s.decoded != nil && bytes.Equal(s.job.Checkpoint, s.decodedFrom) {
+		return s.decoded, nil
+	}
 	steps, err := As[map[string]json.RawMessage](s.job.Checkpoint, nil)
-	if err != nil && s.isRecording() {
+	if err == nil {
+		s.remember(steps)
+	} else if s.isRecording() {
 		return map[string]json.RawMessage{}, nil
 	}
 	return steps, err
+}
+
+// edited is saved for a caller that changes the steps.
+func (s *jobSteps) edited() (map[string]json.RawMessage, error) {
+	steps, err := s.saved()
+	s.decoded = nil
+	return steps, err
+}
+
+// remember notes that the checkpoint has these steps, so that no step decodes all the others.
+func (s *jobSteps) remember(steps map[string]json.RawMessage) {
+	s.decoded, s.decodedFrom = steps, append(s.decodedFrom[:0], s.job.Checkpoint...)
 }
 
 // pass returns a step's value if the checkpoint has it.
@@ -2589,7 +2610,7 @@ func (s *jobSteps) pass(key string) (json.RawMessage, error) {
 	if steps[key] != nil {
 		s.passed = append(s.passed, key)
 	}
-	return steps[key], err
+	return append(json.RawMessage(nil), steps[key]...), err
 }
 
 // save stores a step in the checkpoint. It returns neither value nor error if a record is needed.
@@ -2599,7 +2620,7 @@ func (s *jobSteps) save(key string, value any) (json.RawMessage, error) {
 	}
 	s.job.mutex.Lock()
 	defer s.job.mutex.Unlock()
-	steps, err := s.saved()
+	steps, err := s.edited()
 	if err != nil {
 		return nil, err
 	}
@@ -2612,13 +2633,18 @@ func (s *jobSteps) save(key string, value any) (json.RawMessage, error) {
 	if isSaved, err := s.saveCheckpoint(steps, key); !isSaved {
 		return nil, err
 	}
-	return steps[key], nil
+	return append(json.RawMessage(nil), steps[key]...), nil
 }
 
 // saveCheckpoint returns false without an error if records are needed. It needs the job's mutex.
 func (s *jobSteps) saveCheckpoint(steps map[string]json.RawMessage, added ...string) (bool, error) {
-	err := s.job.save("checkpoint", steps)
+	checkpoint := make(Fields, len(steps))
+	for key, value := range steps {
+		checkpoint[key] = encoded(value)
+	}
+	err := s.job.save("checkpoint", checkpoint)
 	if err == nil {
+		s.remember(steps)
 		s.passed = append(s.passed, added...)
 		return true, nil
 	}
@@ -2639,7 +2665,7 @@ func (s *jobSteps) append(records ...Fields) error {
 		s.passed, s.calls.notes.used = append(s.calls.notes.used, s.passed...), nil
 	})
 	for len(s.passed) > 0 {
-		rest, _ := s.saved()
+		rest, _ := s.edited()
 		var moved []Fields
 		for ; len(s.passed) > 0 && len(moved) < batchJobs; s.passed = s.passed[1:] {
 			key := s.passed[0]

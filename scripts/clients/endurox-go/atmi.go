@@ -9765,8 +9765,12 @@ const (
 type muster_jobSteps struct {
 	job        *muster_Job
 	run        *muster_jobRun
-	hasHandler bool     // a job from Take has none, so it cannot park
-	passed     []string // keys in the checkpoint that this run has passed; the job's mutex guards it
+	hasHandler bool // a job from Take has none, so it cannot park
+
+	// The job's mutex guards these.
+	passed      []string                   // keys in the checkpoint that this run has passed
+	decoded     map[string]json.RawMessage // the steps in decodedFrom
+	decodedFrom []byte                     // a copy of the checkpoint, which a handler may change
 
 	// The run's mutex guards the fields below.
 	calls            muster_stepCalls
@@ -9840,7 +9844,7 @@ func (s *muster_jobSteps) saveNotes() error {
 		keys = append(keys, muster_numberedStep+name)
 	}
 	sort.Strings(keys)
-	steps, err := s.saved()
+	steps, err := s.edited()
 	if err != nil {
 		return err
 	}
@@ -9870,16 +9874,36 @@ func (s *muster_jobSteps) saved() (map[string]json.RawMessage, error) {
 	if s.job.Checkpoint == nil || string(s.job.Checkpoint) == "null" {
 		return map[string]json.RawMessage{}, nil
 	}
+	if s.decoded != nil && bytes.Equal(s.job.Checkpoint, s.decodedFrom) {
+		return s.decoded, nil
+	}
 	steps, err := muster_As[map[string]json.RawMessage](s.job.Checkpoint, nil)
-	if err != nil && s.isRecording() {
+	if err == nil {
+		s.remember(steps)
+	} else if s.isRecording() {
 		return map[string]json.RawMessage{}, nil
 	}
 	return steps, err
 }
 
+func (s *muster_jobSteps) edited() (map[string]json.RawMessage, error) {
+	steps, err := s.saved()
+	s.decoded = nil
+	return steps, err
+}
+
+func (s *muster_jobSteps) remember(steps map[string]json.RawMessage) {
+	s.decoded, s.decodedFrom = steps, append(s.decodedFrom[:0], s.job.Checkpoint...)
+}
+
 func (s *muster_jobSteps) saveCheckpoint(steps map[string]json.RawMessage, added ...string) (bool, error) {
-	err := s.job.save("checkpoint", steps)
+	checkpoint := make(muster_Fields, len(steps))
+	for key, value := range steps {
+		checkpoint[key] = muster_encoded(value)
+	}
+	err := s.job.save("checkpoint", checkpoint)
 	if err == nil {
+		s.remember(steps)
 		s.passed = append(s.passed, added...)
 		return true, nil
 	}
@@ -9898,7 +9922,7 @@ func (s *muster_jobSteps) append(records ...muster_Fields) error {
 		s.passed, s.calls.notes.used = append(s.calls.notes.used, s.passed...), nil
 	})
 	for len(s.passed) > 0 {
-		rest, _ := s.saved()
+		rest, _ := s.edited()
 		var moved []muster_Fields
 		for ; len(s.passed) > 0 && len(moved) < muster_batchJobs; s.passed = s.passed[1:] {
 			key := s.passed[0]
