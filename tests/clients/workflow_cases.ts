@@ -16,6 +16,8 @@
  * | --- | --- | --- |
  * | step | name, attempts? | what the service named like the queue answers to the name |
  * | big | name, size | the length of the step's value, a string of that size |
+ * | forget | name | null; deletes that key from the job's `checkpoint`, without saving it |
+ * | clear | | null; saves an empty checkpoint |
  * | sleep | name, ms | |
  * | wait | name, signal, timeoutMs? | `{value}` or null |
  * | children | name, flows… | `[state, result]` for each |
@@ -44,6 +46,8 @@ import {
   type Node,
   type QueueOptions,
 } from "../../lib/mod.ts";
+import { utf8Bytes } from "../../lib/base/core/mod.ts";
+import { RESULT_BYTES, STEPS_MARK } from "../../lib/messaging/queues/protocol/mod.ts";
 import { eventually } from "../support/eventually.ts";
 import { failureOf } from "../support/local_cluster.ts";
 import type { ClientProgram } from "../support/clients/client_program.ts";
@@ -564,6 +568,36 @@ export const WORKFLOW_CASES: Record<string, (fixture: LibraryFixture) => Promise
     assertEquals(await flows.queue.steps("long"), []);
     const { a, b } = (await flows.queue.job("long")).checkpoint as JsonObject;
     assertEquals([a, b], ["a", "b"]);
+  },
+
+  async "a step stores what the handler has done to the checkpoint"(fixture) {
+    await using flows = await flowQueue(fixture, { attempts: 2, historyMs: 0 });
+    const steps = (names: string) => [...names].map((name) => ["step", name]);
+    const ranIn = async (id: string, change: Json) => {
+      await flows.put(id, [...steps("abc"), change, ...steps("def"), ["step", "flaky"]]);
+      await flows.result(id);
+      return flows.ran.splice(0).join(" ");
+    };
+    assertEquals(await ranIn("forgotten", ["forget", "b"]), "a b c d e f flaky b flaky");
+    assertEquals(await ranIn("cleared", ["clear"]), "a b c d e f flaky a b c d e f flaky");
+  },
+
+  async "steps fill the checkpoint to its last byte, and survive a lost reply"({ node, start }) {
+    await using proxy = await lossyProxy(node.address);
+    await using client = start([proxy.address]);
+    await using flows = await flowQueue({ node, client }, { historyMs: 0 });
+    const saved = { a: "a", [STEPS_MARK]: true, é: "é", 7: "7", slow: "passed", page: "" };
+    const room = RESULT_BYTES - utf8Bytes(JSON.stringify(saved));
+    const steps = ["a", "é", "7", "slow"].map((name) => ["step", name]);
+    await flows.put("full", [...steps, ["big", "page", room], ["throw"]]);
+    await flows.until(() => flows.ran.includes("slow"));
+    proxy.dropNext('"body":{');
+    flows.gate.resolve("passed");
+    await flows.put("over", [...steps, ["big", "page", room + 1], ["throw"]]);
+    for (const id of ["full", "over"]) await flows.failure(id);
+    assertEquals((await flows.queue.job("full")).checkpoint, { ...saved, page: "x".repeat(room) });
+    assertEquals([await flows.do("steps", "full"), flows.ran.length], [[], 8]);
+    assertEquals(await flows.do("steps", "over"), Array(5).fill("step"));
   },
 
   async "steps outgrow the checkpoint, and survive lost replies"({ node, start }) {

@@ -305,6 +305,13 @@ export class Queues implements Part, QueueEngine {
         "Jobs in PostgreSQL (--queues) cannot be taken by id",
       );
     }
+    if (request.op === "open" || request.op === "heartbeat") {
+      const { version } = this.#below;
+      // A consumer may fail over to any member. One without a copy has to ask for the version.
+      if (version.known < 9) version.read().catch(() => {});
+      const reply = await engine.execute<Request>(request, caller);
+      return version.known < 9 ? reply : { ...reply, appends: true };
+    }
     if (request.op === "take" && request.workflows) {
       return await engine.execute<Request>({ ...request, member: this.#node.self.name }, caller);
     }

@@ -92,6 +92,11 @@ def flow_handler(client):
             raise ValueError("Given up")
         if what == "big":
             return len(job.step(first, lambda: "x" * second))
+        if what == "forget":
+            job.checkpoint.pop(first, None)
+            return None
+        if what == "clear":
+            return job.save({})
         if what == "sleep":
             return job.sleep(first, seconds(second))
         if what == "wait":
@@ -182,6 +187,11 @@ def async_flow_handler(client):
             raise ValueError("Given up")
         if what == "big":
             return len(await job.step(first, lambda: "x" * second))
+        if what == "forget":
+            job.checkpoint.pop(first, None)
+            return None
+        if what == "clear":
+            return await job.save({})
         if what == "sleep":
             return await job.sleep(first, seconds(second))
         if what == "wait":

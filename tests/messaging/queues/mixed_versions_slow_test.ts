@@ -47,3 +47,40 @@ Deno.test({
     }
   },
 });
+
+Deno.test({
+  name: "steps in a checkpoint pass between the last release and this one, in both directions",
+  ignore: !HAS_RELEASES,
+  async fn() {
+    const main = await mainOf(LAST_RELEASE);
+    const library: { connect: typeof connect } = await import(
+      main.replace("main.ts", "lib/mod.ts")
+    );
+    for (const hasOldMember of [true, false]) {
+      await using released = new ProcessCluster(main);
+      await using cluster = new LocalCluster();
+      const old = hasOldMember ? await released.start("old", undefined) : undefined;
+      const node = await (old ? cluster.join(old.address) : cluster.found());
+      await using current = await connect(node.address);
+      await using previous = await library.connect(node.address);
+      await node.queue("q").create({ historyMs: 0 });
+      const opened = await node.call("muster.queue", { op: "open", queue: "q" });
+      assertEquals((opened as { appends?: true }).appends, old ? undefined : true);
+      const { id } = await node.queue("q").put(null);
+      const ran: number[] = [];
+      for (const [round, client] of [current, previous, current, previous].entries()) {
+        const count = 5 * (round + 1);
+        await using _worker = client.queue("q").work(async (job) => {
+          for (let step = 0; step < count; step++) await job.step("page", () => ran.push(step));
+          await job.dead();
+        });
+        if (round > 0) await node.queue("q").retry({ ids: [id] });
+        await until(async () => (await node.queue("q").job(id)).state === "dead");
+        const values = Array.from({ length: count }, (_, step) => step + 1);
+        const { checkpoint } = await previous.queue("q").job(id);
+        assertEquals(Object.values(checkpoint as object), values.toSpliced(1, 0, true as never));
+      }
+      assertEquals(ran, [...Array(20).keys()]);
+    }
+  },
+});

@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import type { Json } from "../../../lib/base/core/mod.ts";
+import { type Json, utf8Bytes } from "../../../lib/base/core/mod.ts";
 import { systemPorts } from "../../../lib/base/io/mod.ts";
 import { type Job, QueueClient } from "../../../lib/messaging/queues/client/mod.ts";
 import {
@@ -14,6 +14,7 @@ import {
   MAX_STEPS,
   type NewJob,
   type NewStep,
+  RESULT_BYTES,
   type StepRecord,
   STEPS_MARK,
   type Wait,
@@ -343,6 +344,45 @@ export const WORKFLOW_CASES: Record<string, (create: Create) => Promise<void>> =
     assertEquals(await home.ask("cancel", { id }), { state: "ready" });
     await park(home, await next(), { type: "recorded", index: 0 });
     assertEquals(await home.ask("cancel", { id }), { state: "waiting" });
+  },
+
+  async "keys that are appended to a checkpoint count and read as if it was saved whole"(create) {
+    const q = await create({ historyMs: 0 });
+    const [id] = await q.put({ body: 0 });
+    const { consumer, next } = await q.open(true);
+    assertEquals((await q.ask("heartbeat", { consumer })).appends, true);
+    let { token } = await next();
+    const append = async (version: number, append: Record<string, Json>) =>
+      (await q.ask("record", { writes: [{ token, version, append }] })).refused[token]?.code;
+    const stored = async () => JSON.stringify((await q.ask("job", { id })).checkpoint);
+    const { bytes } = await q.ask("show");
+
+    // Version 3 is repeated, and has overtaken version 2.
+    for (
+      const [version, key] of [[1, "z"], [3, "é\0"], [3, "again"], [2, "late"], [4, "7"]] as const
+    ) {
+      assertEquals(await append(version, { [key]: { version } }), undefined);
+    }
+    const whole = { z: { version: 1 }, "é\0": { version: 3 }, 7: { version: 4 } };
+    assertEquals(await stored(), JSON.stringify(whole));
+    const room = RESULT_BYTES - utf8Bytes(JSON.stringify({ ...whole, a: "" }));
+    assertEquals(await append(5, { a: "x".repeat(room + 1) }), "TOO_LARGE");
+    assertEquals(await append(5, { a: "x".repeat(room) }), undefined);
+    assertEquals((await q.ask("show")).bytes, bytes + RESULT_BYTES);
+
+    for (const [index, checkpoint] of [{}, [1], "text", { b: 0 }].entries()) {
+      await q.ask("save", { token, version: 10 + 2 * index, checkpoint });
+      await append(11 + 2 * index, { b: 1, c: 2 });
+      assertEquals(await stored(), '{"b":1,"c":2}');
+    }
+    await append(20, { a: 3 });
+    await q.settle({ token } as Delivery, "release");
+    const job = { token } = await next();
+    assertEquals(JSON.stringify(job.checkpoint), '{"b":1,"c":2,"a":3}');
+    await append(1, { d: 4 });
+    await q.settle(job, "dead");
+    await q.ask("rerun", { id, from: "d" });
+    assertEquals(await stored(), '{"b":1,"c":2,"a":3}');
   },
 
   async "a cancelled job compensates if it has a step, wherever and whenever that is stored"(

@@ -14,6 +14,8 @@ export function flowHandler(cluster) {
       step: (name, attempts) =>
         job.step(name, () => cluster.call(job.queue, name), { attempts, backoffMs: 1 }),
       big: async (name, size) => (await job.step(name, () => "x".repeat(size))).length,
+      forget: (name) => void delete job.checkpoint[name],
+      clear: () => job.save({}),
       sleep: (name, ms) => job.sleep(name, ms),
       wait: (name, signal, timeoutMs) => job.waitFor(name, { signal, timeoutMs }),
       async children(name, ...bodies) {

@@ -68,6 +68,7 @@ export class ConsumerSession implements JobHolder {
   /** Resolves when it has closed. */
   readonly ended: Promise<void>;
   readonly recordCache: RecordCache = new RecordCache();
+  appends: boolean;
   readonly #owner: SessionOwner;
   readonly #consumer: string;
   readonly #leaseMs: Millis;
@@ -93,13 +94,14 @@ export class ConsumerSession implements JobHolder {
   /** Starts to consume under a lease that was requested at `askedAt`. */
   constructor(
     owner: SessionOwner,
-    { consumer, leaseMs }: QueueReply<"open">,
+    { consumer, leaseMs, appends }: QueueReply<"open">,
     askedAt: Millis,
   ) {
     this.queue = owner.queue;
     this.requester = owner.requester;
     this.retired = this.#retired.promise;
     this.ended = this.#ended.promise;
+    this.appends = appends === true;
     this.#owner = owner;
     this.#consumer = consumer;
     this.#leaseMs = leaseMs;
@@ -290,13 +292,14 @@ export class ConsumerSession implements JobHolder {
       await sleep(clock, everyMs, signal);
       const askedAt = clock.now();
       try {
-        const { cancelled } = await requester.send({
+        const { cancelled, appends } = await requester.send({
           op: "heartbeat",
           queue,
           consumer: this.#consumer,
         }, { signal });
         if (signal.aborted) return;
         this.#renewed(askedAt);
+        this.appends ||= appends === true;
         for (const token of cancelled) {
           this.#jobs.get(token)?.abort(new ClusterError("CANCELLED", "The job was cancelled"));
         }

@@ -15,6 +15,7 @@ import type {
   Settlement,
 } from "../protocol/mod.ts";
 import type { ChildJob, Job, StepOptions, WaitOptions } from "./api.ts";
+import { JobCheckpoint } from "./job_checkpoint.ts";
 import { errorText, isFinal, storable } from "./job_errors.ts";
 import { JobSteps } from "./job_steps.ts";
 import { type JobHolder, JobWriter } from "./job_writer.ts";
@@ -64,6 +65,7 @@ export class HeldJob implements Job {
   #settling: Promise<void> | undefined;
   readonly #workflow: Delivery["workflow"];
   #writer: JobWriter | undefined;
+  #checkpoint: JobCheckpoint | undefined;
   #steps: JobSteps | undefined;
   /** Ends the run while its handler has not ended. */
   #end: (() => void) | undefined;
@@ -213,12 +215,13 @@ export class HeldJob implements Job {
     return this.#stepsOfRun.log(String(message));
   }
 
-  save(checkpoint: Json): Promise<void> {
-    return this.#save({ checkpoint });
+  async save(checkpoint: Json): Promise<void> {
+    await this.#stepsOfRun.run.during(this.#checkpointOfRun.save(checkpoint));
   }
 
-  progress(progress: Json): Promise<void> {
-    return this.#save({ progress });
+  async progress(progress: Json): Promise<void> {
+    const request = this.#writerOfRun.prepareSave({ progress });
+    await this.#stepsOfRun.run.during(this.#writerOfRun.saveProgress(request));
   }
 
   done(result: Json = null, options: { then?: JobEffects } = {}): Promise<void> {
@@ -282,10 +285,8 @@ export class HeldJob implements Job {
     });
   }
 
-  async #save(fields: { checkpoint?: Json; progress?: Json }): Promise<void> {
-    const request = this.#writerOfRun.prepareSave(fields);
-    if (request.checkpoint !== undefined) this.checkpoint = structuredClone(request.checkpoint);
-    await this.#stepsOfRun.run.during(this.#writerOfRun.save(request));
+  get #checkpointOfRun(): JobCheckpoint {
+    return this.#checkpoint ??= new JobCheckpoint(this, this.#holder, this.#writerOfRun);
   }
 
   get #writerOfRun(): JobWriter {
@@ -302,6 +303,7 @@ export class HeldJob implements Job {
       this,
       this.#holder,
       this.#writerOfRun,
+      this.#checkpointOfRun,
       isRecording,
       this.#end,
     );

@@ -67,10 +67,10 @@ export class JobRun {
   }
 
   /** Keeps the run from parking during a save: the handler will go on after it. */
-  async during(save: Promise<void>): Promise<void> {
+  async during<T>(save: Promise<T>): Promise<T> {
     this.#saves++;
     try {
-      await save;
+      return await save;
     } finally {
       this.#saves--;
       // A step that keeps reporting progress must not extend its own time to finish.

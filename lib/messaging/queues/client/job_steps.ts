@@ -20,6 +20,7 @@ import {
 import { sendableJobResult } from "../../../base/rpc/mod.ts";
 import type { StepOptions } from "./api.ts";
 import { currentScope, runInScope } from "./current_scope.ts";
+import type { JobCheckpoint } from "./job_checkpoint.ts";
 import { fieldOf, isFinal } from "./job_errors.ts";
 import { BLOCKED, JobRun } from "./job_run.ts";
 import type { JobHolder, JobWriter } from "./job_writer.ts";
@@ -49,6 +50,7 @@ export class JobSteps {
   readonly #job: SteppedJob;
   readonly #holder: JobHolder;
   readonly #writer: JobWriter;
+  readonly #checkpoint: JobCheckpoint;
   readonly #clock: Clock;
   readonly #store: StepStore;
   readonly #calls = new StepCalls((note) => this.#store.passNote(note));
@@ -68,15 +70,17 @@ export class JobSteps {
     job: SteppedJob,
     holder: JobHolder,
     writer: JobWriter,
+    checkpoint: JobCheckpoint,
     isRecording: boolean,
     end: (() => void) | undefined,
   ) {
     this.#job = job;
     this.#holder = holder;
     this.#writer = writer;
+    this.#checkpoint = checkpoint;
     this.run = new JobRun(job, holder, end);
     this.#clock = holder.requester.clock;
-    this.#store = new StepStore(job, holder, writer, this.run, isRecording);
+    this.#store = new StepStore(job, holder, writer, checkpoint, this.run, isRecording);
     this.#readCheckpointNotes();
   }
 
@@ -228,7 +232,7 @@ export class JobSteps {
   }
 
   #readCheckpointNotes(): void {
-    if (!isJsonObject(this.#job.checkpoint)) return;
+    if (!isJsonObject(this.#checkpoint.value)) return;
     const precedesWait = this.#records.lastWaitIndex >= 0;
     for (const [key, value] of Object.entries(this.#store.saved())) {
       const name = recordName(key);

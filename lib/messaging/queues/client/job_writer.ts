@@ -30,6 +30,8 @@ export interface JobHolder {
   readonly requester: Requester;
   /** The records that it has read. */
   readonly recordCache: RecordCache;
+  /** Whether a write may have `append`. */
+  readonly appends: boolean;
   /** Sends a settlement with the others of this turn, until it is confirmed or refused. */
   settle(settlement: Settlement): Promise<void>;
   /** Sends a write of at most `bytes` bytes with those of its other jobs. */
@@ -60,6 +62,8 @@ export class JobWriter {
   readonly #isAborted: () => boolean;
   #version = 0;
   #draft: Draft | undefined;
+  /** Whether the engine has confirmed the latest write to the checkpoint that had its turn. */
+  #isConfirmed = false;
 
   /** Records are sent again after transient errors, until `isAborted` holds. */
   constructor(holder: JobHolder, token: string, isAborted: () => boolean) {
@@ -75,18 +79,31 @@ export class JobWriter {
     return storable(what, value, () => copyRequest(save));
   }
 
-  /** Stores what `prepareSave` returned. A small checkpoint goes with the other jobs' writes. */
-  async save(request: QueueRequest<"save">): Promise<void> {
-    const { token, checkpoint } = request;
-    const bytes = checkpoint === undefined ? Infinity : utf8Bytes(JSON.stringify(checkpoint));
-    await this.#inTurn<unknown>((version) =>
-      bytes <= SMALL_CHECKPOINT_BYTES
-        ? this.#holder.record(
-          { token, version, checkpoint: checkpoint as Json },
-          bytes + TOKEN_BYTES,
-        )
-        : this.#holder.requester.send({ ...request, version })
-    );
+  /** Stores a progress report that `prepareSave` returned. */
+  async saveProgress(request: QueueRequest<"save">): Promise<void> {
+    await this.#inTurn((version) => this.#holder.requester.send({ ...request, version }));
+  }
+
+  /** Stores a valid checkpoint of that size. A small one goes with the other jobs' writes. */
+  saveCheckpoint(checkpoint: Json, bytes: number): Promise<void> {
+    const { queue, requester } = this.#holder;
+    return this.#inTurn(async (version) => {
+      const write = { token: this.#token, version, checkpoint };
+      this.#isConfirmed = false;
+      if (bytes <= SMALL_CHECKPOINT_BYTES) await this.#holder.record(write, bytes + TOKEN_BYTES);
+      else await requester.send({ op: "save", queue, ...write });
+      this.#isConfirmed = true;
+    });
+  }
+
+  /** Appends keys to the checkpoint. Returns `false` instead if the write before it has failed. */
+  extendCheckpoint(append: Record<string, Json>, bytes: number): Promise<boolean> {
+    return this.#inTurn(async (version) => {
+      if (!this.#isConfirmed) return false;
+      this.#isConfirmed = false;
+      await this.#holder.record({ token: this.#token, version, append }, bytes + TOKEN_BYTES);
+      return this.#isConfirmed = true;
+    });
   }
 
   /** Copies and validates a record. Throws `Unstorable`. */

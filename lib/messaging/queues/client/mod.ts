@@ -11,6 +11,7 @@
  * | one lease: takes, settlements, heartbeats | `consumer_session.ts` |
  * | one delivery: signal and outcome          | `held_job.ts`         |
  * | one run's steps and waits                 | `job_steps.ts`        |
+ * | saving a checkpoint, or only its new keys | `job_checkpoint.ts`   |
  * | storing steps: checkpoint or records      | `step_store.ts`       |
  * | parking or ending a blocked run           | `job_run.ts`          |
  * | the records of earlier runs               | `step_records.ts`     |

@@ -8,6 +8,7 @@ import {
   STEP_NAME_CHARACTERS,
   STEPS_MARK,
 } from "../protocol/mod.ts";
+import type { JobCheckpoint } from "./job_checkpoint.ts";
 import { storable, Unstorable } from "./job_errors.ts";
 import { BLOCKED, type JobRun, type RunningJob } from "./job_run.ts";
 import type { JobHolder, JobWriter } from "./job_writer.ts";
@@ -40,6 +41,7 @@ export class StepStore {
   readonly #job: SteppedJob;
   readonly #holder: JobHolder;
   readonly #writer: JobWriter;
+  readonly #checkpoint: JobCheckpoint;
   readonly #run: JobRun;
   /** The keys in the checkpoint that this run has passed, in order. */
   readonly #passed: string[] = [];
@@ -48,12 +50,14 @@ export class StepStore {
     job: SteppedJob,
     holder: JobHolder,
     writer: JobWriter,
+    checkpoint: JobCheckpoint,
     run: JobRun,
     isRecording: boolean,
   ) {
     this.#job = job;
     this.#holder = holder;
     this.#writer = writer;
+    this.#checkpoint = checkpoint;
     this.#run = run;
     this.isRecording = isRecording;
   }
@@ -71,7 +75,8 @@ export class StepStore {
       }
       return changed;
     };
-    if (!this.isRecording && await this.#save(withNotes)) {
+    const added = notes.some(([, value]) => value === null) ? undefined : withNotes({});
+    if (!this.isRecording && await this.#save(withNotes, added)) {
       return void this.#passed.push(...notes.map(([name]) => NUMBERED_STEP + name));
     }
     this.movePassed();
@@ -82,15 +87,30 @@ export class StepStore {
 
   /** Adds a step to the checkpoint. Returns `false` if it needs a record instead. */
   saveValue(key: string, value: Json): Promise<boolean> {
-    return this.#save((saved) =>
-      storable("checkpoint", value, () => ({ ...saved, [key]: value, [STEPS_MARK]: true }))
+    const withStep = (saved: Record<string, Json>) =>
+      storable("checkpoint", value, () => ({ ...saved, [key]: value, [STEPS_MARK]: true }));
+    const { value: saved } = this.#checkpoint;
+    const isMarked = isJsonObject(saved) && saved[STEPS_MARK] === true;
+    return this.#save(
+      withStep,
+      isMarked && typeof value !== "function" ? { [key]: value } : undefined,
     );
   }
 
-  /** Changes the checkpoint, unless that is full. */
-  async #save(change: (saved: Record<string, Json>) => Json): Promise<boolean> {
+  /** Changes the checkpoint, unless that is full. `added` is for a change that only sets keys. */
+  async #save(
+    change: (saved: Record<string, Json>) => Json,
+    added: Record<string, Json> | undefined,
+  ): Promise<boolean> {
     try {
-      await this.#writer.persist(() => this.#job.save(change(this.saved())));
+      await this.#writer.persist(async () => {
+        const extended = added && this.#checkpoint.extend(added);
+        // A write that has failed may yet arrive, so only the whole checkpoint can follow it.
+        added = undefined;
+        if (extended === undefined || !await this.#run.during(extended)) {
+          await this.#job.save(change(this.saved()));
+        }
+      });
       return true;
     } catch (error) {
       if (!(error instanceof Unstorable)) this.refusal ??= error;
@@ -103,7 +123,7 @@ export class StepStore {
 
   /** The steps and notes in the checkpoint, by key. */
   saved(): Record<string, Json> {
-    const steps = this.#job.checkpoint ?? {};
+    const steps = this.#checkpoint.value ?? {};
     if (isJsonObject(steps)) return steps as Record<string, Json>;
     if (this.isRecording) return {};
     throw new TypeError("Steps need a checkpoint that is an object");

@@ -94,8 +94,6 @@ async function promote(term: MasterTerm, queue: string, serials: number[]): Prom
   }
 }
 
-function hasSteps({ blobs }: Catalog, job: JobRecord): boolean {
-  const checkpoint = job.history?.checkpoint ?? 0;
-  return hasRecords(job) ||
-    (checkpoint !== 0 && (blobs.read(checkpoint) as string).includes(`"${STEPS_MARK}":true`));
+function hasSteps({ journal }: Catalog, job: JobRecord): boolean {
+  return hasRecords(job) || journal.readCheckpoint(job)?.includes(`"${STEPS_MARK}":true`) === true;
 }

@@ -52,6 +52,11 @@ export function read<T = Json>({ blobs }: Catalog, blob: number): T {
   return JSON.parse(blobs.read(blob) as string);
 }
 
+/** The checkpoint of a job that has one. */
+export function checkpointOf({ journal }: Catalog, job: JobRecord): Json {
+  return JSON.parse(journal.readCheckpoint(job) as string);
+}
+
 /** A blob as a value for a reply. A large one stays encoded. */
 function readToSend({ blobs }: Catalog, blob: number): Json {
   const text = blobs.read(blob) as string;
@@ -101,8 +106,7 @@ export function jobInfo(
   withPayload: boolean,
 ): JobInfo {
   const { serial, state, priority, createdAt, at, blob } = job;
-  const { failures = 0, crashes = 0, losses = 0, reason, error = 0, checkpoint = 0 } =
-    job.history ?? {};
+  const { failures = 0, crashes = 0, losses = 0, reason, error = 0 } = job.history ?? {};
   const info: JobInfo = {
     id: catalog.idOf(serial),
     state,
@@ -120,7 +124,7 @@ export function jobInfo(
   if (state === "done") info.result = blob === 0 ? null : readToSend(catalog, blob);
   const payload = job.flow?.payload || (state === "done" ? 0 : blob);
   if (withPayload && payload !== 0) Object.assign(info, read<JobPayload>(catalog, payload));
-  if (withPayload && checkpoint !== 0) info.checkpoint = read(catalog, checkpoint);
+  if (withPayload && job.history?.checkpoint) info.checkpoint = checkpointOf(catalog, job);
   return info;
 }
 
@@ -251,7 +255,7 @@ function deliveryOf(
   }
   if (history === undefined) return delivery;
   delivery.attempt += history.failures + history.crashes + history.losses;
-  if (history.checkpoint !== 0) delivery.checkpoint = read(catalog, history.checkpoint);
+  if (history.checkpoint !== 0) delivery.checkpoint = checkpointOf(catalog, current);
   if (history.isSuspect) delivery.suspect = true;
   return delivery;
 }

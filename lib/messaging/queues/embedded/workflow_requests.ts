@@ -27,7 +27,7 @@ import { noticeSteps } from "./cancellation.ts";
 import { SMALL_BYTES } from "./history_space.ts";
 import { findJob, withJobIds } from "./job_lookup.ts";
 import type { MasterTerm } from "./master_term.ts";
-import { orThrow, read, stepPage } from "./views.ts";
+import { checkpointOf, orThrow, read, stepPage } from "./views.ts";
 
 /** The ids that the jobs which a request parks still need in the index. */
 export function aliasesOfParked(
@@ -64,6 +64,10 @@ export async function record(
   principal: string | undefined,
 ): Promise<QueueReply<"record">> {
   const { queue } = request;
+  const { version } = term.context;
+  if (version.known < 9 && request.writes.some(({ append }) => append)) {
+    await version.require(9, 'A write\'s "append"');
+  }
   const refusals: [string, ErrorData][] = [];
   const writes = request.writes.filter((write) => {
     const error = refusalOf(term, queue, write, principal);
@@ -80,19 +84,23 @@ export async function record(
 function refusalOf(
   term: MasterTerm,
   queue: string,
-  { token, version, steps = [] }: JobWrite,
+  { token, version, steps = [], append }: JobWrite,
   principal: string | undefined,
 ): ErrorData | undefined {
   const text = JSON.stringify(steps);
-  if (text.length <= SMALL_BYTES) return undefined;
-  const hold = term.catalog.queues.get(queue)?.deliveries.held(token, principal);
+  if (text.length <= SMALL_BYTES && append === undefined) return undefined;
+  const stored = term.catalog.queues.get(queue);
+  const hold = stored?.deliveries.held(token, principal);
   if (hold === undefined || hold instanceof CommandError || version <= hold.saved) return undefined;
   if (isTooLargeToStore(text)) {
     return new ClusterError("TOO_LARGE", "The value is too large once its quotes are escaped")
       .toJSON();
   }
+  const growth = append === undefined ? 0 : utf8Bytes(JSON.stringify(append)) - 1;
+  const before = stored?.jobs.get(hold.serial)?.history?.checkpointBytes ?? 0;
+  if (text.length <= SMALL_BYTES && before + growth <= SMALL_BYTES) return undefined;
   try {
-    return void term.space.checkRoom(utf8Bytes(text));
+    return void term.space.checkRoom(utf8Bytes(text) + growth);
   } catch (error) {
     // Anything else is transient, and the whole batch is sent again.
     if (error instanceof ClusterError && error.code === "NO_SPACE") return error.toJSON();
@@ -143,8 +151,7 @@ function planRerun(
   from: string | undefined,
 ): Pick<QueueCommands["rerun"], "index" | "checkpoint" | "staysCancelled"> {
   if (from === undefined) return { index: 0, staysCancelled: false };
-  const blob = job.history?.checkpoint ?? 0;
-  const checkpoint = blob === 0 ? undefined : read(catalog, blob);
+  const checkpoint = job.history?.checkpoint ? checkpointOf(catalog, job) : undefined;
   let staysCancelled = false;
   for (const record of stepPage(catalog, job, 0, Infinity).records) {
     if ("name" in record && record.name === from) {

@@ -26,7 +26,7 @@ create function describe_job(_j jobs) returns jsonb language sql stable as $$
     'at', case when state_of(_j) = 'waiting' then (select parked_at from flows where job = _j.id) else _j.at % shelf() end,
     'createdAt', _j.created_at, 'failures', _j.failures, 'crashes', _j.crashes, 'losses', _j.losses,
     'reason', _j.reason, 'error', _j.error, 'progress', case when _j.state <> 'done' then nullif(_j.progress, 'null') end,
-    'checkpoint', _j.checkpoint,
+    'checkpoint', checkpoint_of(_j),
     'payload', _j.payload, 'result', case when state_of(_j) = 'done' then coalesce(_j.result, 'null') end))
 $$;
 

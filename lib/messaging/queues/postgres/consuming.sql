@@ -501,7 +501,7 @@ begin
   into _jobs, _cursor, _recorded from (
     select id, priority, delivery, span, bytes, sum(bytes) over (order by delivery rows unbounded preceding) as total,
       concat('["', public_id(imported_id, created_at, id), '",', delivery, ',', 1 + failures + crashes + losses,
-        ',', suspect::int, ',[', replace(payload, chr(9), ','), ']', ',' || checkpoint, ']') as item
+        ',', suspect::int, ',[', replace(payload, chr(9), ','), ']', case when checkpoint is not null then ',' || checkpoint_of(jobs) end, ']') as item
     from jobs where consumer = _c.id and delivery > _cursor order by delivery limit _max
   ) held where total <= 524288 or total = bytes;
   if _recorded is not null then
@@ -558,10 +558,12 @@ create function save(_r jsonb) returns jsonb language plpgsql as $$
 declare
   _j jobs := held_job(lock_consumer(find_queue(_r->>'queue', 'shared'), _r->>'consumer', _r->>'principal'), _r);
   _version bigint := _r->>'version';
+  _growth int := 0;
 begin
+  if _version <= _j.saved then return '{}'; end if;
+  if _r->>'checkpoint' is not null then _growth := octet_length(_r->>'checkpoint') - drop_appended(_j); end if;
   update jobs set saved = coalesce(_version, saved), progress = coalesce(_r->>'progress', progress),
-    checkpoint = coalesce(_r->>'checkpoint', checkpoint),
-    bytes = bytes + coalesce(octet_length(_r->>'checkpoint') - coalesce(octet_length(checkpoint), 0), 0)
-  where id = _j.id and (_version <= saved) is not true;
+    checkpoint = coalesce(_r->>'checkpoint', checkpoint), bytes = bytes + _growth
+  where id = _j.id;
   return '{}';
 end $$;

@@ -84,6 +84,7 @@ declare
   _has_keys boolean := false;
   _has_groups boolean := false;
   _has_ends boolean := false;
+  _has_checkpoints boolean := false;
   _ids bigint[];
 begin
   if tg_op = 'DELETE' then
@@ -92,6 +93,7 @@ begin
     perform free_id(queue, id, producer_id(payload)) from old_jobs
     where state <> 'done' and span = 1 and not (select deleted from queues where id = queue);
     _ids := array(select id from old_jobs where span = 1);
+    delete from appended where job = any(array(select id from old_jobs where checkpoint is not null));
     if not uses_workflows() then
       delete from flows where job = any(_ids);
       return null;
@@ -107,13 +109,14 @@ begin
   for _g in
     select queue, state, cancelled, sum(n * span) as jobs, sum(n * bytes) as bytes, count(key) as keys,
       max(priority) >= 32 as has_groups, min(span) as span, sum(n * span) filter (where at >= shelf()) as shelved,
-      sum(n * bytes) filter (where at >= shelf()) as shelved_bytes
+      sum(n * bytes) filter (where at >= shelf()) as shelved_bytes, bool_or(had_checkpoint) as has_checkpoints
     from (
-      select queue, state, cancelled, span, bytes, key, priority, at, -1 as n from old_jobs
-      union all select queue, state, cancelled, span, bytes, key, priority, at, 1 from new_jobs
+      select queue, state, cancelled, span, bytes, key, priority, at, -1 as n, checkpoint is not null as had_checkpoint from old_jobs
+      union all select queue, state, cancelled, span, bytes, key, priority, at, 1, false from new_jobs
     ) changes group by 1, 2, 3
   loop
     _has_groups := _has_groups or _g.has_groups;
+    _has_checkpoints := _has_checkpoints or _g.has_checkpoints;
     _has_ends := _has_ends or (_g.state >= 'dead' and _g.span = 1);
     if _g.shelved is not null then perform count_shelved(_g.queue, _g.state, _g.shelved, _g.shelved_bytes); end if;
     continue when _g.jobs = 0 and _g.bytes = 0;
@@ -122,6 +125,9 @@ begin
   end loop;
   if _has_groups then
     perform line_up(id, queue, slot_of(state, blocked, priority), place) from new_jobs where priority >= 32;
+  end if;
+  if _has_ends and _has_checkpoints then
+    delete from appended where job = any(array(select id from new_jobs where checkpoint is null));
   end if;
   if _has_ends and uses_workflows() then
     perform report_end(n::jobs) from new_jobs n where state >= 'dead' and (select outcome from flows where job = n.id) is not null;

@@ -117,8 +117,8 @@ begin
 end $$;
 
 -- Whether a job has a step, in its records or its checkpoint. The mark is STEPS_MARK of step_names.ts.
-create function has_steps(_j jobs) returns boolean language sql immutable as $$
-  select _j.priority & 16 > 0 or (strpos(_j.checkpoint, '"muster.step:muster.steps#0":true') > 0) is true
+create function has_steps(_j jobs) returns boolean language sql stable as $$
+  select _j.priority & 16 > 0 or (strpos(checkpoint_of(_j), '"muster.step:muster.steps#0":true') > 0) is true
 $$;
 
 -- Makes a locked job a cancelled workflow. From now on it goes only to consumers that read records.

@@ -109,6 +109,23 @@ begin
   return _bytes;
 end $$;
 
+-- A job's checkpoint with the keys that were appended to it, as of one moment.
+create function checkpoint_of(_j jobs) returns text language plpgsql stable as $$
+begin
+  if _j.checkpoint is null then return null; end if;
+  return (select coalesce(left(checkpoint, -1) || (select string_agg(',' || body, '' order by bytes) from appended where job = _j.id) || '}',
+    checkpoint) from jobs where id = _j.id);
+end $$;
+
+-- Deletes those keys before the checkpoint is replaced. Returns its size with them.
+create function drop_appended(_j jobs) returns int language plpgsql as $$
+declare _bytes int;
+begin
+  if _j.checkpoint is null then return 0; end if;
+  with gone as (delete from appended where job = _j.id returning bytes) select max(bytes) into _bytes from gone;
+  return coalesce(_bytes, octet_length(_j.checkpoint));
+end $$;
+
 -- Applies writes to different jobs, sorted by consumer. Each has a range of _lines: its steps, then its
 -- log. Returns the errors by token; that of a stale token is only whether it was settled.
 create function record_steps(_r jsonb, _lines text[]) returns jsonb language plpgsql as $$
@@ -121,14 +138,16 @@ declare
   _error jsonb;
   _refused jsonb := '{}';
   _bytes int;
+  _size int;
   _count int;
   _ids bigint[] := '{}';
   _versions bigint[];
   _growth int[];
   _flags int[];
+  _checkpoints text[];
 begin
   for _w in select * from jsonb_to_recordset(_r->'writes') as given(token text, consumer text, delivery bigint,
-    version bigint, first int, last int, names text[], roles text[], checkpoint text)
+    version bigint, first int, last int, names text[], roles text[], checkpoint text, append text)
   loop
     if _c.name is distinct from _w.consumer then _c := lock_consumer(_q, _w.consumer, _r->>'principal'); end if;
     select * into _j from jobs where consumer = _c.id and delivery = _w.delivery and span = 1 for update;
@@ -141,6 +160,19 @@ begin
       continue;
     end if;
     continue when _w.version <= _j.saved;
+    _size := null;
+    if _w.append is not null then
+      select bytes into _size from appended where job = _j.id order by bytes desc limit 1;
+      if not found and starts_with(_j.checkpoint, '{"') then _size := octet_length(_j.checkpoint); end if;
+      if _size is null then _w.checkpoint := _w.append; end if;
+      -- A comma takes the place of two braces.
+      _size := _size + octet_length(_w.append) - 1;
+      if _size > 65536 then
+        _refused := _refused || jsonb_build_object(_w.token, '{"code": "TOO_LARGE", "retryable": false,
+          "message": "A checkpoint may have at most 65536 bytes", "details": {"limit": 65536}}'::jsonb);
+        continue;
+      end if;
+    end if;
     _count := cardinality(_w.names);
     _bytes := 0;
     if _count > 0 then
@@ -158,17 +190,21 @@ begin
       where job = _j.id;
     end if;
     if _w.first + _count <= _w.last then _bytes := _bytes + add_log(_j.id, _lines[_w.first + _count:_w.last]); end if;
-    if _w.checkpoint is not null then
-      update jobs set checkpoint = _w.checkpoint where id = _j.id;
-      _bytes := _bytes + octet_length(_w.checkpoint) - coalesce(octet_length(_j.checkpoint), 0);
+    if _size is not null then
+      insert into appended values (_j.id, _size, left(substr(_w.append, 2), -1));
+      _bytes := _bytes + octet_length(_w.append) - 1;
+    elsif _w.checkpoint is not null then
+      _bytes := _bytes + octet_length(_w.checkpoint) - drop_appended(_j);
     end if;
+    _checkpoints := array_append(_checkpoints, _w.checkpoint);
     _ids := _ids || _j.id;
     _versions := _versions || _w.version;
     _growth := _growth || _bytes;
     _flags := _flags || case when _count > 0 then 16 else 0 end;
   end loop;
   update jobs set saved = _versions[array_position(_ids, id)], bytes = bytes + _growth[array_position(_ids, id)],
-    priority = priority | _flags[array_position(_ids, id)]
+    priority = priority | _flags[array_position(_ids, id)],
+    checkpoint = coalesce(_checkpoints[array_position(_ids, id)], checkpoint)
   where id = any(_ids);
   return _refused;
 end $$;

@@ -188,6 +188,6 @@ function rowOf(catalog: Catalog, job: JobRecord, { key, group, dedupId }: JobPay
     group: JSON.stringify(group),
     dedup_id: JSON.stringify(dedupId),
     error: read(history?.error),
-    checkpoint: read(history?.checkpoint),
+    checkpoint: catalog.journal.readCheckpoint(job),
   };
 }

@@ -83,6 +83,11 @@ if to_regclass('muster.consumer_health') is null then
     consumer bigint primary key, took_at bigint not null, failures int not null default 0, rests_since bigint
   ) with (fillfactor = 30);
 end if;
+if to_regclass('muster.appended') is null then
+  -- The keys that follow a job's checkpoint, without braces. "bytes" is its size up to here.
+  create table appended (job bigint, bytes int, body text not null, primary key (job, bytes))
+  with (autovacuum_vacuum_scale_factor = 0.02, vacuum_truncate = off);
+end if;
 if ${HAS_REVISION} then _revision := revision(); end if;
 if _revision < ${REVISION} and (select version from meta) <= ${WORKFLOWS_VERSION} then execute $functions$
 ${FUNCTIONS}
@@ -101,7 +106,7 @@ for _role in select grantee::regrole from pg_proc, aclexplode(proacl)
 loop
   execute format('grant execute on all routines in schema muster to %s', _role);
   if has_table_privilege(_role::regrole, 'jobs', 'update') then
-    execute format('grant select, insert, update, delete on ${WORKFLOW_TABLES}, unindexed_jobs, consumer_health to %s', _role);
+    execute format('grant select, insert, update, delete on ${WORKFLOW_TABLES}, unindexed_jobs, consumer_health, appended to %s', _role);
   end if;
 end loop;
 end if;

@@ -197,10 +197,10 @@ begin
     perform refuse('BAD_REQUEST', format('Job %s has children that have not ended; wait for them, or cancel them', _id));
   end if;
   if _r ? 'from' then
-    select n, _j.checkpoint into _index, _checkpoint from entries
+    select n, checkpoint_of(_j) into _index, _checkpoint from entries
     where job = _j.id and kind = 'record' and name = _r->>'from' order by n limit 1;
     if not found then
-      if _j.checkpoint is distinct from _r->>'basis' then
+      if checkpoint_of(_j) is distinct from _r->>'basis' then
         perform refuse('UNAVAILABLE', format('Job %s has just changed; try again', _id));
       end if;
       _checkpoint := _r->>'trimmed';
@@ -226,10 +226,11 @@ begin
   if _j.state >= 'dead' then
     select nextval('serials'), _j.key is not null, 0, 0, 0, null into _j.place, _j.blocked, _j.failures, _j.crashes, _j.losses, _j.expires_at;
   end if;
+  _j.bytes := _j.bytes - drop_appended(_j);
   update jobs set state = 'ready', at = now_ms(), place = _j.place, blocked = _j.blocked, failures = _j.failures,
     crashes = _j.crashes, losses = _j.losses, expires_at = _j.expires_at, reason = null, cancelled = false, result = null,
     progress = null, delivery = null, checkpoint = _checkpoint, priority = case when _index = 0 then priority & ~16 else priority end,
-    bytes = _j.bytes - _gone.bytes - octet_length(concat(result, checkpoint)) + coalesce(octet_length(_checkpoint), 0)
+    bytes = _j.bytes - _gone.bytes - coalesce(octet_length(result), 0) + coalesce(octet_length(_checkpoint), 0)
   where id = _j.id;
   insert into requests select _request, now_ms(), array[_id] where _request is not null;
   return jsonb_build_object('id', _id);

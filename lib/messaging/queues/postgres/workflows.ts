@@ -32,7 +32,7 @@ export async function record(
     .sort(([a], [b]) => a < b ? -1 : 1).map(([, ofJob]) => ofJob);
   for (let round; (round = byToken.flatMap((ofJob) => ofJob.shift() ?? [])).length > 0;) {
     const lines: string[] = [];
-    const encoded = round.map(({ token, version, steps = [], log = [], checkpoint }, index) => ({
+    const encoded = round.map(({ token, version, steps = [], log = [], ...write }, index) => ({
       ...parseToken(token),
       token: index,
       version,
@@ -40,7 +40,8 @@ export async function record(
       last: lines.push(...[...steps, ...log].map((item) => JSON.stringify(item))),
       names: steps.map(({ name }) => JSON.stringify(name)),
       roles: steps.map(roleOf),
-      checkpoint: JSON.stringify(checkpoint),
+      checkpoint: JSON.stringify(write.checkpoint),
+      append: JSON.stringify(write.append),
     }));
     const reply = await call<Record<number, ErrorData | boolean>>({ writes: encoded }, lines);
     for (const [index, { token }] of round.entries()) {

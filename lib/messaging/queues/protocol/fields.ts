@@ -3,6 +3,7 @@ import {
   ClusterError,
   EncodedJson,
   encodedSize,
+  isJsonObject,
   isNonEmptyString,
   type Json,
   LEASE_MIN_MS,
@@ -165,8 +166,16 @@ const wait: Shape<Wait> = tagged("type", {
   recorded: object({ index: integer(0) }),
 });
 
-/** Writes to running jobs. */
-export const writes: Shape<JobWrite[]> = batch(object({ token, version: integer(1) }, {
+const newKeys: Shape<Record<string, Json>> = shape(
+  { type: "object", minProperties: 1 },
+  (value, field) => {
+    if (!isJsonObject(value) || Object.keys(value).length === 0) {
+      throw badRequest(`"${field}" must be an object with at least one key`);
+    }
+    result(value, field);
+  },
+);
+const write: Shape<JobWrite> = object({ token, version: integer(1) }, {
   steps: batch(tagged("type", {
     step: either(
       "value",
@@ -183,7 +192,11 @@ export const writes: Shape<JobWrite[]> = batch(object({ token, version: integer(
   })),
   log: batch(text(0, JOB_LOG_LINE_CHARACTERS)),
   checkpoint: result,
-}));
+  append: newKeys,
+});
+
+/** Writes to running jobs. */
+export const writes: Shape<JobWrite[]> = batch(either("checkpoint", "append", false, write));
 
 /** Whether a value can name a resource. */
 export function isResourceName(value: unknown): value is string {

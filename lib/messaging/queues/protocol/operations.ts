@@ -298,8 +298,8 @@ export const QUEUE_OPERATIONS = {
   open: operation({
     description: "Opens a consumer. With `service`, it ends when the queue's `to` changes.",
     request: object({ queue }, { service }),
-    reply: reply<{ consumer: string; leaseMs: Millis; workflows: true }>(
-      "`{consumer, leaseMs, workflows}`",
+    reply: reply<{ consumer: string; leaseMs: Millis; workflows: true; appends?: true }>(
+      "`{consumer, leaseMs, workflows, appends}`",
     ),
     rights: ["consume"],
     http: "POST /queues/:queue/open",
@@ -307,7 +307,9 @@ export const QUEUE_OPERATIONS = {
   heartbeat: operation({
     description: "Renews a consumer's lease.",
     request: object({ queue, consumer: id }),
-    reply: reply<{ cancelled: string[]; workflows: true }>("`{cancelled: [token], workflows}`"),
+    reply: reply<{ cancelled: string[]; workflows: true; appends?: true }>(
+      "`{cancelled: [token], workflows, appends}`",
+    ),
     rights: ["consume"],
     http: "POST /queues/:queue/heartbeat",
     urgent: true,

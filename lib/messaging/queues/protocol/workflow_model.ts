@@ -46,6 +46,8 @@ export interface JobWrite {
   log?: string[];
   /** Replaces the checkpoint. */
   checkpoint?: Json;
+  /** Instead: new keys for the end of the checkpoint. It needs cluster version 9. */
+  append?: Record<string, Json>;
 }
 
 /** Names a job. */

@@ -48,7 +48,7 @@ export interface JobHistory {
   error: number;
   /** The blob of its checkpoint. */
   checkpoint: number;
-  /** The size of that blob. */
+  /** The size of that blob, with the keys that were appended to it. */
   checkpointBytes: number;
 }
 

@@ -12,7 +12,7 @@ import {
   type RecordContent,
 } from "../protocol/mod.ts";
 import { type Flow, flowOf } from "./flow.ts";
-import type { JobRecord } from "./job_index.ts";
+import type { JobHistory, JobRecord } from "./job_index.ts";
 import { SortedRows } from "./sorted_rows.ts";
 
 /** Rows that go with their job at once: one command may delete a batch of jobs. */
@@ -28,6 +28,9 @@ export type SignalRow = [...EntryRow, name: number, at: Millis];
 
 /** A wait without all its outcomes. `subject` is a signal's hash, or minus the children left. */
 export type WaitRow = [serial: number, index: number, until: Millis, subject: number];
+
+/** Keys that were appended to a checkpoint, when it had `offset` bytes. */
+export type AppendedRow = [checkpoint: number, offset: number, blob: number];
 
 /** The bytes that a row counts. */
 export function bytesOf(row: EntryRow | SignalRow): number {
@@ -90,11 +93,17 @@ export class Journal {
   readonly idleWaits: SortedRows<WaitRow> = new SortedRows(4, 2);
   /** The serials of deleted jobs whose rows `sweep` has yet to delete. */
   readonly garbage: SortedRows = new SortedRows(2, 1);
+  /**
+   * The objects that were appended to checkpoints. In place of a serial they have minus the blob of
+   * their checkpoint, so they can be garbage while their job goes on with another.
+   */
+  readonly appended: SortedRows<AppendedRow> = new SortedRows(3, 2);
   readonly #withBlobs: readonly SortedRows[] = [
     this.records,
     this.attempts,
     this.log,
     this.mailbox,
+    this.appended,
   ];
   readonly #ofJobs: readonly SortedRows[] = [
     ...this.#withBlobs,
@@ -102,8 +111,9 @@ export class Journal {
     this.parkedWaits,
     this.idleWaits,
   ];
-  /** Everything that a snapshot holds, in its order there. */
-  readonly rows: readonly SortedRows[] = [...this.#ofJobs, this.garbage];
+  /** What a snapshot holds, in its order there. `appended` comes later in it. */
+  readonly rows: readonly SortedRows[] = [...this.#ofJobs, this.garbage]
+    .filter((rows) => rows !== this.appended);
   readonly #blobs: Blobs;
 
   /** An empty journal. */
@@ -189,11 +199,38 @@ export class Journal {
     }
   }
 
+  /** Appends the keys of an object to a checkpoint. A command may not read it to merge them. */
+  extendCheckpoint(history: JobHistory, text: string): void {
+    this.appended.set([-history.checkpoint, history.checkpointBytes, this.#blobs.add(text)]);
+    // A comma takes the place of two braces.
+    history.checkpointBytes += utf8Bytes(text) - 1;
+  }
+
+  /** A job's checkpoint as JSON, if it has one. It may read the disk: commands never call it. */
+  readCheckpoint({ history }: JobRecord): string | undefined {
+    if (!history?.checkpoint) return undefined;
+    const blobs = [
+      history.checkpoint,
+      ...this.appended.of(-history.checkpoint).map((row) => row[2]),
+    ];
+    const texts = blobs.map((blob) => this.#blobs.read(blob) as string);
+    if (texts.length === 1) return texts[0];
+    const objects = texts.filter((text) => text.startsWith('{"'));
+    return `{${objects.map((text) => text.slice(1, -1)).join()}}`;
+  }
+
+  /** Deletes the checkpoint that is in a blob, with what was appended to it. */
+  dropCheckpoint(blob: number): void {
+    if (blob === 0) return;
+    this.#blobs.drop(blob);
+    if (this.appended.first(-blob)?.[0] === -blob) this.#discard(-blob);
+  }
+
   /** Deletes everything of a job, which must never store anything again. */
   drop(job: JobRecord): void {
     const { flow, serial } = job;
     if (flow === undefined || flow.records + flow.otherBytes === 0) return;
-    if (this.#deleteRows(serial, PROMPT_ROWS) === 0) this.garbage.set([serial, 0]);
+    this.#discard(serial);
     flow.records =
       flow.steps =
       flow.recordBytes =
@@ -207,6 +244,10 @@ export class Journal {
       left = this.#deleteRows(row[0], left);
       if (left > 0) this.garbage.delete(row[0]);
     }
+  }
+
+  #discard(serial: number): void {
+    if (this.#deleteRows(serial, PROMPT_ROWS) === 0) this.garbage.set([serial, 0]);
   }
 
   /** Deletes up to `limit` rows of a job, and returns how many more it could have deleted. */

@@ -35,7 +35,12 @@ type Item =
 /** Snapshots store positions in these arrays, so new rows go last. Empty ones write nothing. */
 function rowsOf(catalog: Catalog, queue: StoredQueue | undefined): readonly SortedRows[] {
   return queue === undefined
-    ? [catalog.requests.rows, ...catalog.journal.rows, ...catalog.family.rows]
+    ? [
+      catalog.requests.rows,
+      ...catalog.journal.rows,
+      ...catalog.family.rows,
+      catalog.journal.appended,
+    ]
     : [queue.ids.rows, ...queue.jobs.rows, queue.freedIds.rows];
 }
 

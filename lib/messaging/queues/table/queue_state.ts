@@ -190,7 +190,7 @@ export class QueueState {
     const text = value === undefined ? "" : JSON.stringify(value);
     this.jobs.update(job, () => {
       const history = historyOf(job);
-      this.#drop(history.checkpoint);
+      this.context.journal.dropCheckpoint(history.checkpoint);
       history.checkpoint = text === "" ? 0 : this.#blobs.add(text);
       history.checkpointBytes = utf8Bytes(text);
     });
@@ -377,7 +377,7 @@ export class QueueState {
     }
     if (history === undefined) return;
     this.#drop(history.error);
-    this.#drop(history.checkpoint);
+    this.context.journal.dropCheckpoint(history.checkpoint);
     Object.assign(history, { error: 0, checkpoint: 0, checkpointBytes: 0, reason: undefined });
   }
 

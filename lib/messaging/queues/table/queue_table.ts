@@ -68,7 +68,7 @@ export class QueueTable implements ReplicatedTable {
 
   get indexBytes(): number {
     const { requests, queues, journal, family } = this.catalog;
-    let rows = requests.rows.size;
+    let rows = requests.rows.size + journal.appended.size;
     for (const { size } of journal.rows) rows += size;
     for (const { size } of family.rows) rows += size;
     for (const { jobs, ids } of queues.values()) {

@@ -9,11 +9,12 @@ import {
   MAX_ANCESTORS,
   RECORD_OVERHEAD_BYTES,
   type Refusals,
+  RESULT_BYTES,
 } from "../protocol/mod.ts";
 import { type Catalog, checkRoom, type StoredQueue } from "./catalog.ts";
 import type { Stamped } from "./commands.ts";
 import { flowOf, NEVER } from "./flow.ts";
-import { isActive, isFinished, type JobRecord } from "./job_index.ts";
+import { historyOf, isActive, isFinished, type JobRecord } from "./job_index.ts";
 import { bytesOf, checkRecords, recordText } from "./journal.ts";
 import { hashOf, resolve, wake } from "./waits.ts";
 
@@ -43,7 +44,7 @@ export function record(queue: StoredQueue, command: Stamped<"record">, catalog: 
 
 function write(
   queue: StoredQueue,
-  { token, version, steps = [], log = [], checkpoint }: JobWrite,
+  { token, version, steps = [], log = [], checkpoint, append }: JobWrite,
   { now, principal }: Stamped<"record">,
   { journal }: Catalog,
 ): CommandError | undefined {
@@ -52,10 +53,13 @@ function write(
   if (version <= hold.saved) return undefined;
   const job = queue.jobs.get(hold.serial) as JobRecord;
   const texts = steps.map((step) => recordText(step, now));
-  const refusal = checkRecords(job, texts, 0);
+  const appended = append && job.history?.checkpoint ? JSON.stringify(append) : undefined;
+  const refusal = checkRecords(job, texts, 0) ?? checkAppended(job, appended);
   if (refusal !== undefined) return refusal;
   hold.saved = version;
-  if (checkpoint !== undefined) queue.checkpoint(job, checkpoint);
+  if (appended !== undefined) {
+    queue.jobs.update(job, () => journal.extendCheckpoint(historyOf(job), appended));
+  } else if (checkpoint !== undefined || append) queue.checkpoint(job, append ?? checkpoint);
   queue.jobs.amend(job, () => {
     for (const text of texts) journal.append(job, text);
     if (job.flow?.isCancelled) {
@@ -64,6 +68,13 @@ function write(
     if (log.length > 0) journal.addLog(job, log, now);
   });
   return undefined;
+}
+
+function checkAppended({ history }: JobRecord, text: string | undefined): CommandError | undefined {
+  if (text === undefined) return undefined;
+  if ((history?.checkpointBytes ?? 0) + utf8Bytes(text) - 1 <= RESULT_BYTES) return undefined;
+  const message = `A checkpoint may have at most ${RESULT_BYTES} bytes`;
+  return new CommandError("TOO_LARGE", message, { limit: RESULT_BYTES });
 }
 
 /** Enqueues children and records their wait, or does nothing. */
@@ -238,7 +249,9 @@ export function rerun(queue: StoredQueue, command: Stamped<"rerun">, catalog: Ca
 /** Changes whenever a job's steps do. The master reads them to plan a rerun. */
 export function basisOf({ journal }: Catalog, { serial, history }: JobRecord): string {
   const [last] = journal.records.before(1, serial, Infinity);
-  return `${last?.[0] === serial ? last[2] : 0} ${history?.checkpoint ?? 0}`;
+  const checkpoint = history?.checkpoint ?? 0;
+  const newest = journal.appended.of(-checkpoint).at(-1)?.[2] ?? checkpoint;
+  return `${last?.[0] === serial ? last[2] : 0} ${newest}`;
 }
 
 /** Checks that a job can be run again. */

@@ -147,6 +147,13 @@ func follow(running context.Context, job *muster.Job, what string, given []json.
 	case "big":
 		value, err := muster.Step(job, text(0), func() (string, error) { return strings.Repeat("x", number(1)), nil })
 		return len(value), err
+	case "forget":
+		saved, err := muster.As[map[string]json.RawMessage](job.Checkpoint, nil)
+		delete(saved, text(0))
+		job.Checkpoint, _ = json.Marshal(saved)
+		return nil, err
+	case "clear":
+		return nil, job.Save(map[string]any{})
 	case "sleep":
 		return nil, job.Sleep(text(0), time.Duration(number(1))*time.Millisecond)
 	case "wait":

@@ -6,6 +6,7 @@ import {
   JOB_ERROR_CHARACTERS,
   RESULT_BYTES,
 } from "../../../../lib/messaging/queues/protocol/mod.ts";
+import { RETRY_PAUSE_MS } from "../../../../lib/messaging/queues/client/requester.ts";
 import { settle } from "../../../support/settle.ts";
 import { later, outcomeOf, ScriptedEngine } from "./scripted_engine.ts";
 
@@ -129,6 +130,39 @@ Deno.test("jobs share a request for small checkpoints, and save a large one alon
   await engine.deliver(3);
   assertEquals((await written(engine)).map(({ token }) => token), ["1", "2"]);
   assertEquals((await engine.answer("save"))["token"], "3");
+});
+
+Deno.test("a step sends only its key, unless the engine may have another checkpoint", async () => {
+  const engine = new ScriptedEngine();
+  engine.appends = true;
+  let job!: Job;
+  await engine.work((given) => (job = given, forever()));
+  await engine.deliver(1);
+  const start = (name: string) => later(job.step(name, () => 0));
+  const sent = async () => {
+    const [{ append, checkpoint }] = await written(engine) as [JobWrite];
+    const keys = Object.keys(append ?? checkpoint as object).join("").replace(STEPS_MARK, "!");
+    return append ? `+${keys}` : keys;
+  };
+  const step = (name: string) => (start(name), sent());
+  assertEquals([await step("a"), await step("b"), await step("c")], ["a!", "+b", "+c"]);
+
+  const seen = job.checkpoint as Record<string, unknown>;
+  delete seen["b"];
+  assertEquals([await step("d"), await step("e")], ["a!cd", "+e"]);
+  assertEquals(Object.keys(seen), ["a", STEPS_MARK, "c"]);
+
+  // A key must not land on the checkpoint that a failed save has left.
+  later(job.save({ x: 0, [STEPS_MARK]: true }));
+  start("f");
+  await (await engine.next("record")).fail("NO_SPACE");
+  assertEquals([await sent(), await step("g")], ["x!f", "+g"]);
+
+  const steps = Promise.all([start("h"), start("i")]);
+  await (await engine.next("record")).fail("TIMEOUT");
+  assertEquals(await sent(), "x!fghi");
+  await engine.pass(RETRY_PAUSE_MS);
+  assertEquals([await sent(), await outcomeOf(steps)], ["x!fghi", [0, 0]]);
 });
 
 Deno.test("a step runs unless an earlier attempt saved it, and one that throws does not count", async () => {

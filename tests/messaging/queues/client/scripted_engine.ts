@@ -45,6 +45,8 @@ export class ScriptedEngine {
   readonly errors: string[] = [];
   /** What workers passed to `onFailure`. */
   readonly failures: unknown[] = [];
+  /** Whether it tells new consumers that they may append to checkpoints. */
+  appends = false;
   #cursor = 0;
 
   /** The operations of `calls`. */
@@ -88,7 +90,7 @@ export class ScriptedEngine {
       onFailure: (error) => this.failures.push(error),
       ...options,
     });
-    await this.answer("open", { consumer: "c", leaseMs });
+    await this.answer("open", { consumer: "c", leaseMs, ...this.appends && { appends: true } });
     return worker;
   }
 

@@ -28,6 +28,7 @@ export async function checkCounters(server: DatabaseServer, url = server.url): P
     union all select j.queue from muster.jobs j full join muster.group_jobs g on job = id
     where (priority >= 32 or job is not null)
       and (j.queue, j.place, muster.slot_of(state, blocked, priority)) is distinct from (g.queue, g.place, slot)
+    union all select queue from muster.appended left join muster.jobs on job = id where checkpoint is null
     union all select queue from muster.jobs join muster.flows on job = id
     where (state <> 'done' or at >= muster.shelf())
       and record_bytes <> (select coalesce(sum(bytes), 0) from muster.entries where job = id and kind = 'record')`,

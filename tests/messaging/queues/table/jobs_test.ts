@@ -5,7 +5,9 @@ import {
   JOB_ERROR_CHARACTERS,
   MAX_LOSSES,
 } from "../../../../lib/messaging/queues/protocol/mod.ts";
-import { START, Table } from "./table.ts";
+import { State } from "../../../../lib/cluster/state/store/mod.ts";
+import type { QueueTable } from "../../../../lib/messaging/queues/table/mod.ts";
+import { REGISTRY, START, Table } from "./table.ts";
 
 Deno.test("backoff doubles up to its limit, with a jitter of 20 %", () => {
   const table = new Table({ attempts: 9, backoffMs: 1_000, maxBackoffMs: 6_000 });
@@ -314,4 +316,33 @@ Deno.test("before cluster version 9, entries have the outcomes that older replic
     table.apply("complete", { done: [{ queue: "q", token }], jobs });
     assertEquals(table.queue.jobs.byState.ready.size, Number(isRaised));
   }
+});
+
+Deno.test("what was appended to a checkpoint is in snapshots, and goes with it in batches", () => {
+  const table = new Table();
+  const { state, catalog } = table;
+  const [id] = table.put({});
+  const [token] = table.take().tokens;
+  const keys = Array.from({ length: 40 }, (_, index) => `step ${index}`);
+  let version = 0;
+  for (const checkpoint of [{ replaced: 0 }, { first: 0 }]) {
+    const writes = [{ checkpoint }, ...keys.map((key) => ({ append: { [key]: 0 } }))];
+    table.apply("record", {
+      writes: writes.map((each) => ({ ...each, token, version: ++version })),
+    });
+  }
+  const replica = State.restore(JSON.parse(JSON.stringify([...state.snapshot()])), REGISTRY);
+  const { journal } = (replica.table("queues") as QueueTable).catalog;
+  assertEquals(Object.keys(JSON.parse(journal.readCheckpoint(table.job(id)!)!)), [
+    "first",
+    ...keys,
+  ]);
+  table.settle(token, "done");
+  assert(catalog.hasChores);
+  table.apply("tick", { queue: undefined });
+  assertEquals([state.blobs.count, catalog.journal.appended.size, table.queue.jobs.bytes], [
+    0,
+    0,
+    0,
+  ]);
 });
