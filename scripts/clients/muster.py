@@ -64,6 +64,7 @@ from typing import Any, Awaitable, Callable, ContextManager, Mapping
 from typing import Any, Callable
 from typing import Any, Callable, Coroutine, Iterable
 from typing import Any, Callable, Coroutine, NamedTuple
+from typing import Any, Callable, Dict, Iterable
 from typing import Any, Callable, Dict, TypeVar, overload
 from typing import Any, Callable, Generator
 from typing import Any, Callable, Iterable, Iterator, NamedTuple
@@ -74,7 +75,6 @@ from typing import Any, Callable, Iterator
 from typing import Any, Callable, Iterator, NoReturn, Sequence
 from typing import Any, Callable, NamedTuple
 from typing import Any, Callable, Tuple
-from typing import Any, Dict, Iterable
 from typing import Any, Iterator, NamedTuple
 from typing import Any, Literal, NamedTuple
 from typing import Any, Protocol
@@ -194,6 +194,8 @@ MESSAGE_DEPTH = 64
 # Maps each digit to 0, and whatever may precede the digits of an integer to a colon.
 _DIGITS = bytes.maketrans(b"123456789[,-", b"000000000:::")
 _LONG_INTEGER = b":" + b"0" * 16
+_NEAR_INEXACT = re.compile(rb"9(?<=[:,\[-]9)[0-9]{15}")  # It starts with a literal, to be fast.
+_ESCAPE = re.compile(rb'\\[\\"]')
 _BRACKETS = bytes.maketrans(b"{}", b"[]")
 _NOT_STRUCTURE = bytes(set(range(256)) - set(b'[]{}"'))
 _INDEX = re.compile(r"0|[1-9][0-9]{0,9}")
@@ -210,6 +212,17 @@ def _dump_model(value: Any) -> Any:
 _ENCODER = json.JSONEncoder(
     ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_dump_model
 )
+
+_idle_encoders: list[Callable[[Any, int], Iterable[str]]] = []
+
+
+def _new_encoder() -> Any:
+    """Returns what `_ENCODER.encode` builds on each call, at the cost of encoding 100 bytes."""
+    module: Any = json.encoder
+    make = getattr(module, "c_make_encoder", None)
+    if make is None:  # As in PyPy.
+        return _ENCODER.iterencode
+    return make({}, _dump_model, module.encode_basestring, None, ":", ",", False, False, False)
 
 
 def json_copy(value: Any) -> Any:
@@ -262,16 +275,21 @@ def encode(message: Message) -> bytes:
 def encode_part(part: Message, depth: int = 1) -> bytes:
     """Encodes an object that stands at that level of a message."""
     try:
-        text = _ENCODER.encode(part)
+        encoder = _idle_encoders.pop()
+    except IndexError:
+        encoder = _new_encoder()
+    try:
+        text = "".join(encoder(part, 0))
     except (TypeError, ValueError) as error:
         if path := _path_of_fault(part, depth).lstrip("."):
             error.args = (f"{error} at {path}",)
         raise
+    _idle_encoders.append(encoder)  # After an error it would mistake a value for a cycle.
     # A lone surrogate is invalid UTF-8, but its backslash escape is valid JSON.
     data = text.encode("utf-8", "backslashreplace")
     # Scanning the bytes is many times faster than walking the value.
     if (
-        _LONG_INTEGER in data.translate(_DIGITS)
+        _may_be_inexact(data)
         or '"__proto__":' in text
         or _is_deeper(data, MESSAGE_DEPTH + 1 - depth)
     ):
@@ -279,19 +297,39 @@ def encode_part(part: Message, depth: int = 1) -> bytes:
     return data
 
 
+def _may_be_inexact(data: bytes) -> bool:
+    """Whether JSON may have an integer beyond 2**53. Most session ids are as long, but below it."""
+    digits = data.translate(_DIGITS)
+    if digits.find(_LONG_INTEGER) < 0:  # `in` takes twice as long on short bytes.
+        return False
+    return _LONG_INTEGER + b"0" in digits or any(
+        int(number) > 2**53 for number in _NEAR_INEXACT.findall(data)
+    )
+
+
 def _is_deeper(data: bytes, levels: int) -> bool:
     """Whether valid JSON is nested more deeply than that."""
+    if len(data) <= 2 * levels:
+        return False
     structure = data.translate(_BRACKETS, _NOT_STRUCTURE)
     if structure.count(b"[") <= levels:
         return False
     if b"\\" in data:
-        unescaped = data.replace(b"\\\\", b"").replace(b'\\"', b"")
-        structure = unescaped.translate(_BRACKETS, _NOT_STRUCTURE)
+        structure = _without_escapes(data).translate(_BRACKETS, _NOT_STRUCTURE)
     # Dropping two adjacent quotes moves no bracket into or out of a string.
-    brackets = b"".join(structure.replace(b'""', b"").split(b'"')[::2])
+    brackets = structure.translate(None, b'"')
+    if len(brackets) + 2 * structure.count(b'""') < len(structure):
+        brackets = b"".join(structure.replace(b'""', b"").split(b'"')[::2])
     for _ in range(levels):
         brackets = brackets.replace(b"[]", b"")
     return bool(brackets)
+
+
+def _without_escapes(data: bytes) -> bytes:
+    """Drops escaped quotes and backslashes. A pattern is faster for few, and `replace` for many."""
+    few = len(data) // 256 + 1
+    data, count = _ESCAPE.subn(b"", data, few)
+    return data if count < few else data.replace(b"\\\\", b"").replace(b'\\"', b"")
 
 
 def decode(data: bytes) -> Message:
@@ -369,13 +407,32 @@ class Cancellation(threading.Event):
     """An event that, once set, interrupts the operations that received it as `cancelled`."""
 
     def __init__(self) -> None:
-        super().__init__()
+        # Each call and job has one, so it does without the costly condition variable of its base.
+        self._flag = False
         self.told: list[Inbox] = []
 
+    def is_set(self) -> bool:
+        return self._flag
+
     def set(self) -> None:
-        super().set()
+        self._flag = True
         for inbox in self.told[:]:
             inbox.put(None)
+
+    def clear(self) -> None:
+        self._flag = False
+
+    def wait(self, timeout: float | None = None) -> bool:
+        inbox = Inbox()
+        self.told.append(inbox)
+        try:
+            if not self.is_set():
+                inbox.items.get(timeout=timeout and max(timeout, 0))
+            return True
+        except queue.Empty:
+            return False
+        finally:
+            self.told.remove(inbox)
 
     def wait_beside(self, other: Cancellation) -> None:
         """Waits until either event is set."""
@@ -388,12 +445,9 @@ class Expiry(Cancellation):
     is_due: Callable[[], bool] | None = None
 
     def is_set(self) -> bool:
-        if self.is_due and not super().is_set() and self.is_due():
+        if self.is_due and not self._flag and self.is_due():
             self.set()
-        return super().is_set()
-
-    def wait(self, timeout: float | None = None) -> bool:
-        return self.is_set() or super().wait(timeout)
+        return self._flag
 
 
 # Set in whatever works for an asyncio task, so that cancelling the task reaches any operation.
@@ -5102,7 +5156,22 @@ class Job:
         self._failure: BaseException | None = None
         self._has_succeeded = False
         self._state = JobRun(self.cancelled)
-        self._steps = JobSteps(self, holder, self._writer, self._state)
+        self._built_steps: JobSteps | None = None
+        if "workflow" in delivery or self.checkpoint is not None:
+            self._build_steps()
+
+    @property
+    def _steps(self) -> JobSteps:
+        return self._built_steps or self._build_steps()
+
+    def _build_steps(self) -> JobSteps:
+        """Steps read the checkpoint as it was delivered. A job without one may never need them."""
+        with self._state.changed:
+            if self._built_steps is None:
+                # They have cycles, which must not keep the body until the garbage collector runs.
+                job = weakref.proxy(self)
+                self._built_steps = JobSteps(job, self._holder, self._writer, self._state)
+            return self._built_steps
 
     def step(
         self,
@@ -5220,14 +5289,18 @@ class Job:
         return result
 
     @property
+    def _has_unmoved_steps(self) -> bool:
+        return self._built_steps is not None and self._built_steps.has_unmoved_steps
+
+    @property
     def _ends_at_once(self) -> bool:
         """Whether `_end_run` will not block."""
-        return not self._state.running and not self._steps.has_unmoved_steps
+        return not self._state.running and not self._has_unmoved_steps
 
     def _end_run(self, failure: BaseException | None) -> None:
         """Follows the handler, and decides whether the run has failed."""
         self._state.finish(has_failed=failure is not None)
-        if self._steps.has_unmoved_steps and not self._writer.is_settled:
+        if self._has_unmoved_steps and not self._writer.is_settled:
             complete(self._steps.finish())
         self._state.close()
         ending = self._state.ending
@@ -5307,6 +5380,7 @@ class Job:
         return [{"queue": self.queue, **job_fields(job)} for job in jobs]
 
     async def _save_checkpoint(self, checkpoint: Any) -> None:
+        self._build_steps()
         async with self._writer.turn:
             with self._storing("checkpoint"):
                 await self._save(checkpoint=checkpoint)
@@ -6896,6 +6970,8 @@ def blocking_handlers(handlers: Handlers, runner: CoroutineRunner) -> Handlers:
         return runner.run(result, call.cancelled) if inspect.iscoroutine(result) else result
 
     def adapt(handler: Callable[[Any, Call], Any]) -> Callable[[Any, Call], Any]:
+        if isinstance(handler, AsyncHandler):  # `AsyncClient.serve` has bound it to its loop.
+            return handler
         if inspect.iscoroutinefunction(handler):
             return AsyncHandler(handler, runner)
         return functools.partial(handle, handler)

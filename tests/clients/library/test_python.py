@@ -1,6 +1,7 @@
 """What is particular to Python. python_library_slow_test.ts sets MUSTER_CLUSTERIP."""
 
 import asyncio
+import gc
 import io
 import json
 import os
@@ -12,6 +13,7 @@ import subprocess
 import sys
 import threading
 import unittest
+import weakref
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, redirect_stderr, suppress
 from contextvars import ContextVar
@@ -293,6 +295,9 @@ class Async(unittest.IsolatedAsyncioTestCase):
             finally:
                 events.put_nowait("cancelled")
 
+        waiting = mock.patch("muster._threads.CoroutineRunner.run", side_effect=AssertionError)
+        waiting.start()  # No thread waits for the handler.
+        self.addCleanup(waiting.stop)
         serving = asyncio.create_task(self.client.serve(app))
         while "slow.one" not in (await self.client.members())[0]["services"]:
             self.assertFalse(serving.done())
@@ -302,6 +307,31 @@ class Async(unittest.IsolatedAsyncioTestCase):
         self.assertEqual(await asyncio.wait_for(events.get(), 30), "cancelled")
         serving.cancel()
         await asyncio.wait([call, serving])
+
+    async def test_a_cancelled_serve_answers_the_calls_in_flight(self):
+        arrived, finish = asyncio.Queue(), asyncio.Event()
+
+        async def handle(body, call):
+            arrived.put_nowait(body)
+            await finish.wait()
+            return 6 // await call.acall("echo", body)
+
+        async def until_offered(is_offered):
+            while ("drained" in (await self.client.members())[0]["services"]) != is_offered:
+                self.assertFalse(serving.done())
+
+        serving = asyncio.create_task(self.client.serve({"drained": handle}, 4))
+        await until_offered(True)
+        calls = [asyncio.create_task(self.client.call("drained", n, 60)) for n in range(4)]
+        for _ in calls:
+            await asyncio.wait_for(arrived.get(), 30)
+        serving.cancel()
+        await until_offered(False)
+        with redirect_stderr(io.StringIO()):
+            finish.set()
+            failure, *replies = await asyncio.gather(*calls, return_exceptions=True)
+        self.assertEqual((failure.code, replies), ("HANDLER_FAILED", [6, 3, 2]))
+        await asyncio.wait([serving])
 
 
 WORKER = """
@@ -370,6 +400,20 @@ class Handlers(unittest.TestCase):
             jobs = queue.put_many([muster.NewJob(None)] * 8)
             self.pool.submit(work, queue, handler)
             self.assertEqual({queue.result(job.id, timeout=30) for job in jobs}, {"unset"})
+
+    def test_a_finished_job_is_freed_without_the_garbage_collector(self):
+        queue, freed = self.client.queue("freed"), threading.Event()
+        queue.create()
+        queue.put_many([muster.NewJob(None)] * 8)
+        gc.disable()
+        self.addCleanup(gc.enable)
+
+        def handle(job):
+            job.step("step", lambda: None)
+            weakref.finalize(job, freed.set)
+
+        self.pool.submit(queue.work, handle, 1, self.stop)
+        self.assertTrue(freed.wait(30))
 
     def test_a_refused_result_does_not_harm_the_settlements_beside_it(self):
         queue, together = self.client.queue("settled"), threading.Barrier(8)
@@ -491,12 +535,36 @@ class Parsing(unittest.TestCase):
 
         for _ in range(300):
             levels = rng.randrange(1, 12)
-            data = json.dumps(generate(levels, None)).encode()
+            padding = " " * rng.choice([0, 1_000, 100_000])  # Sparse escapes take another path.
+            data = (json.dumps(generate(levels, None)) + padding).encode()
             self.assertEqual(
                 [_is_deeper(data, levels - 1), _is_deeper(data, levels)], [True, False]
             )
             leaf = rng.choice([2**53 + 1, -(2**53) - 1, {"__proto__": 1}])
             self.assertRaises(ValueError, encode, {"body": generate(levels, leaf)})
+
+    def test_a_message_is_not_walked_for_a_long_integer_that_is_exact(self):
+        with mock.patch("muster._codec._check_value", side_effect=AssertionError):
+            encode({"session": 10**15, "body": [2**53, -(2**53), 0.9876543210987654]})
+
+    def test_a_value_that_could_not_be_encoded_can_be_once_it_is_fixed(self):
+        body = []
+        for fault, error in ((object(), TypeError), (body, ValueError)):
+            body.append(fault)
+            self.assertRaises(error, encode, {"body": body})
+            body.clear()
+            self.assertEqual(encode({"body": body}), b'{"body":[]}')
+
+    def test_a_cancellation_behaves_as_an_event(self):
+        for event in (threading.Event(), muster.Cancellation()):
+            self.assertEqual([event.wait(timeout) for timeout in (-1, 0, 0.001)], [False] * 3)
+            with ThreadPoolExecutor() as pool:
+                waits = pool.map(event.wait, (None, 30, 30))
+                event.set()
+            self.assertEqual([*waits, event.wait(0), event.is_set()], [True] * 5)
+            event.clear()
+            self.assertEqual([event.wait(0), event.is_set()], [False, False])
+            self.assertTrue(repr(event))
 
     def test_errors_survive_pickling(self):
         error = muster.ClusterError("TIMEOUT", "late", True, {"outcome": "unknown"})

@@ -6,7 +6,7 @@ import json
 import math
 import re
 from decimal import Decimal
-from typing import Any, Dict, Iterable
+from typing import Any, Callable, Dict, Iterable
 
 from ._errors import ClusterError
 
@@ -19,6 +19,8 @@ MESSAGE_DEPTH = 64
 # Maps each digit to 0, and whatever may precede the digits of an integer to a colon.
 _DIGITS = bytes.maketrans(b"123456789[,-", b"000000000:::")
 _LONG_INTEGER = b":" + b"0" * 16
+_NEAR_INEXACT = re.compile(rb"9(?<=[:,\[-]9)[0-9]{15}")  # It starts with a literal, to be fast.
+_ESCAPE = re.compile(rb'\\[\\"]')
 _BRACKETS = bytes.maketrans(b"{}", b"[]")
 _NOT_STRUCTURE = bytes(set(range(256)) - set(b'[]{}"'))
 _INDEX = re.compile(r"0|[1-9][0-9]{0,9}")
@@ -35,6 +37,17 @@ def _dump_model(value: Any) -> Any:
 _ENCODER = json.JSONEncoder(
     ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_dump_model
 )
+
+_idle_encoders: list[Callable[[Any, int], Iterable[str]]] = []
+
+
+def _new_encoder() -> Any:
+    """Returns what `_ENCODER.encode` builds on each call, at the cost of encoding 100 bytes."""
+    module: Any = json.encoder
+    make = getattr(module, "c_make_encoder", None)
+    if make is None:  # As in PyPy.
+        return _ENCODER.iterencode
+    return make({}, _dump_model, module.encode_basestring, None, ":", ",", False, False, False)
 
 
 def json_copy(value: Any) -> Any:
@@ -87,16 +100,21 @@ def encode(message: Message) -> bytes:
 def encode_part(part: Message, depth: int = 1) -> bytes:
     """Encodes an object that stands at that level of a message."""
     try:
-        text = _ENCODER.encode(part)
+        encoder = _idle_encoders.pop()
+    except IndexError:
+        encoder = _new_encoder()
+    try:
+        text = "".join(encoder(part, 0))
     except (TypeError, ValueError) as error:
         if path := _path_of_fault(part, depth).lstrip("."):
             error.args = (f"{error} at {path}",)
         raise
+    _idle_encoders.append(encoder)  # After an error it would mistake a value for a cycle.
     # A lone surrogate is invalid UTF-8, but its backslash escape is valid JSON.
     data = text.encode("utf-8", "backslashreplace")
     # Scanning the bytes is many times faster than walking the value.
     if (
-        _LONG_INTEGER in data.translate(_DIGITS)
+        _may_be_inexact(data)
         or '"__proto__":' in text
         or _is_deeper(data, MESSAGE_DEPTH + 1 - depth)
     ):
@@ -104,19 +122,39 @@ def encode_part(part: Message, depth: int = 1) -> bytes:
     return data
 
 
+def _may_be_inexact(data: bytes) -> bool:
+    """Whether JSON may have an integer beyond 2**53. Most session ids are as long, but below it."""
+    digits = data.translate(_DIGITS)
+    if digits.find(_LONG_INTEGER) < 0:  # `in` takes twice as long on short bytes.
+        return False
+    return _LONG_INTEGER + b"0" in digits or any(
+        int(number) > 2**53 for number in _NEAR_INEXACT.findall(data)
+    )
+
+
 def _is_deeper(data: bytes, levels: int) -> bool:
     """Whether valid JSON is nested more deeply than that."""
+    if len(data) <= 2 * levels:
+        return False
     structure = data.translate(_BRACKETS, _NOT_STRUCTURE)
     if structure.count(b"[") <= levels:
         return False
     if b"\\" in data:
-        unescaped = data.replace(b"\\\\", b"").replace(b'\\"', b"")
-        structure = unescaped.translate(_BRACKETS, _NOT_STRUCTURE)
+        structure = _without_escapes(data).translate(_BRACKETS, _NOT_STRUCTURE)
     # Dropping two adjacent quotes moves no bracket into or out of a string.
-    brackets = b"".join(structure.replace(b'""', b"").split(b'"')[::2])
+    brackets = structure.translate(None, b'"')
+    if len(brackets) + 2 * structure.count(b'""') < len(structure):
+        brackets = b"".join(structure.replace(b'""', b"").split(b'"')[::2])
     for _ in range(levels):
         brackets = brackets.replace(b"[]", b"")
     return bool(brackets)
+
+
+def _without_escapes(data: bytes) -> bytes:
+    """Drops escaped quotes and backslashes. A pattern is faster for few, and `replace` for many."""
+    few = len(data) // 256 + 1
+    data, count = _ESCAPE.subn(b"", data, few)
+    return data if count < few else data.replace(b"\\\\", b"").replace(b'\\"', b"")
 
 
 def decode(data: bytes) -> Message:

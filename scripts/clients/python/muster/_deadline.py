@@ -36,13 +36,32 @@ class Cancellation(threading.Event):
     """An event that, once set, interrupts the operations that received it as `cancelled`."""
 
     def __init__(self) -> None:
-        super().__init__()
+        # Each call and job has one, so it does without the costly condition variable of its base.
+        self._flag = False
         self.told: list[Inbox] = []
 
+    def is_set(self) -> bool:
+        return self._flag
+
     def set(self) -> None:
-        super().set()
+        self._flag = True
         for inbox in self.told[:]:
             inbox.put(None)
+
+    def clear(self) -> None:
+        self._flag = False
+
+    def wait(self, timeout: float | None = None) -> bool:
+        inbox = Inbox()
+        self.told.append(inbox)
+        try:
+            if not self.is_set():
+                inbox.items.get(timeout=timeout and max(timeout, 0))
+            return True
+        except queue.Empty:
+            return False
+        finally:
+            self.told.remove(inbox)
 
     def wait_beside(self, other: Cancellation) -> None:
         """Waits until either event is set."""
@@ -55,12 +74,9 @@ class Expiry(Cancellation):
     is_due: Callable[[], bool] | None = None
 
     def is_set(self) -> bool:
-        if self.is_due and not super().is_set() and self.is_due():
+        if self.is_due and not self._flag and self.is_due():
             self.set()
-        return super().is_set()
-
-    def wait(self, timeout: float | None = None) -> bool:
-        return self.is_set() or super().wait(timeout)
+        return self._flag
 
 
 # Set in whatever works for an asyncio task, so that cancelling the task reaches any operation.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import inspect
 import threading
+import weakref
 from contextlib import contextmanager
 from datetime import datetime
 from typing import Any, Callable, Iterable, Iterator, NamedTuple
@@ -81,7 +82,22 @@ class Job:
         self._failure: BaseException | None = None
         self._has_succeeded = False
         self._state = JobRun(self.cancelled)
-        self._steps = JobSteps(self, holder, self._writer, self._state)
+        self._built_steps: JobSteps | None = None
+        if "workflow" in delivery or self.checkpoint is not None:
+            self._build_steps()
+
+    @property
+    def _steps(self) -> JobSteps:
+        return self._built_steps or self._build_steps()
+
+    def _build_steps(self) -> JobSteps:
+        """Steps read the checkpoint as it was delivered. A job without one may never need them."""
+        with self._state.changed:
+            if self._built_steps is None:
+                # They have cycles, which must not keep the body until the garbage collector runs.
+                job = weakref.proxy(self)
+                self._built_steps = JobSteps(job, self._holder, self._writer, self._state)
+            return self._built_steps
 
     def step(
         self,
@@ -199,14 +215,18 @@ class Job:
         return result
 
     @property
+    def _has_unmoved_steps(self) -> bool:
+        return self._built_steps is not None and self._built_steps.has_unmoved_steps
+
+    @property
     def _ends_at_once(self) -> bool:
         """Whether `_end_run` will not block."""
-        return not self._state.running and not self._steps.has_unmoved_steps
+        return not self._state.running and not self._has_unmoved_steps
 
     def _end_run(self, failure: BaseException | None) -> None:
         """Follows the handler, and decides whether the run has failed."""
         self._state.finish(has_failed=failure is not None)
-        if self._steps.has_unmoved_steps and not self._writer.is_settled:
+        if self._has_unmoved_steps and not self._writer.is_settled:
             complete(self._steps.finish())
         self._state.close()
         ending = self._state.ending
@@ -286,6 +306,7 @@ class Job:
         return [{"queue": self.queue, **job_fields(job)} for job in jobs]
 
     async def _save_checkpoint(self, checkpoint: Any) -> None:
+        self._build_steps()
         async with self._writer.turn:
             with self._storing("checkpoint"):
                 await self._save(checkpoint=checkpoint)

@@ -73,6 +73,8 @@ def blocking_handlers(handlers: Handlers, runner: CoroutineRunner) -> Handlers:
         return runner.run(result, call.cancelled) if inspect.iscoroutine(result) else result
 
     def adapt(handler: Callable[[Any, Call], Any]) -> Callable[[Any, Call], Any]:
+        if isinstance(handler, AsyncHandler):  # `AsyncClient.serve` has bound it to its loop.
+            return handler
         if inspect.iscoroutinefunction(handler):
             return AsyncHandler(handler, runner)
         return functools.partial(handle, handler)
