@@ -85,7 +85,7 @@ export class EncodedJson {
 
   /** Exactly what `JSON.stringify` writes for the value. */
   get text(): string {
-    return this.#json = this.#decoded();
+    return this.#json = this.decoded();
   }
 
   /** The length of the text. */
@@ -103,14 +103,9 @@ export class EncodedJson {
     return this.#json;
   }
 
-  /** Whether the text has a substring. */
-  includes(part: string): boolean {
-    return this.#decoded().includes(part);
-  }
-
   /** Parses the text. Each call returns a new copy. */
   parse<Value = unknown>(): Value {
-    return JSON.parse(this.#decoded());
+    return JSON.parse(this.decoded());
   }
 
   /** Writes its UTF-8 to the start of `room`, which must hold it. Returns the size. */
@@ -120,7 +115,8 @@ export class EncodedJson {
     return this.#json.length;
   }
 
-  #decoded(): string {
+  /** The text, without keeping it: a long string that is kept burdens the garbage collector. */
+  decoded(): string {
     return typeof this.#json === "string" ? this.#json : DECODER.decode(this.#json);
   }
 

@@ -40,7 +40,7 @@ export function textChecksum(text: string): number {
 
 /** A blob as a string. */
 export function blobString(text: BlobText): string {
-  return typeof text === "string" ? text : text.text;
+  return typeof text === "string" ? text : text.decoded();
 }
 
 /** The approximate memory that a blob takes in a map. */

@@ -13,7 +13,7 @@ export const SEAL = "muster.xatmi";
 /** The descriptor of a value, if it is sealed. */
 export function descriptorOf(value: Json | undefined): Record<string, Json> | undefined {
   if (value instanceof EncodedJson) {
-    return value.includes(SEAL) ? descriptorOf(value.parse<Json>()) : undefined;
+    return value.decoded().includes(SEAL) ? descriptorOf(value.parse<Json>()) : undefined;
   }
   return isJsonObject(value) && isJsonObject(value[SEAL]) ? value[SEAL] : undefined;
 }
