@@ -786,6 +786,8 @@ WRITE_RETRY_S = 0.25  # After a write was refused for a reason that may pass.
 class JobHolder(Protocol):
     """What a job needs of its consumer."""
 
+    appends: bool  # Whether a write may have `append`.
+
     async def send(self, request: Message, traceparent: str | None = None) -> Message: ...
 
     async def settle_with_take(self, token: str, settlement: bytes) -> bool:
@@ -827,6 +829,8 @@ class JobWriter:
     def __init__(self, token: str, holder: JobHolder, cancelled: Cancellation) -> None:
         self.turn = WriteTurn()
         self.is_settled = False
+        # Whether the engine has the job's checkpoint, and the handler cannot have changed it since.
+        self.is_checkpoint_stored = False
         self.unstorable: tuple[BaseException, str] | None = None  # The last error, and of what.
         self._token, self._holder, self._cancelled = token, holder, cancelled
         self._version = 0
@@ -4598,7 +4602,7 @@ class SteppedJob(Protocol):
     queue: str
     message: Message
     traceparent: str | None
-    checkpoint: Any
+    _checkpoint: Any
     cancelled: Expiry
 
     async def _save_checkpoint(self, checkpoint: Any) -> None: ...
@@ -4856,7 +4860,10 @@ class JobSteps:
             keyed = {NUMBERED_STEP + name: value for name, value in notes.items()}
             merged = {**self._saved(), **keyed}
             kept = {k: v for k, v in merged.items() if v is not None or k not in keyed}
-            if not self._is_recording and await self._save(kept):
+            is_added = len(kept) == len(merged)
+            if not self._is_recording and (
+                (is_added and await self._extend(keyed)) or await self._save(kept)
+            ):
                 return self._passed.extend(keyed)
             records = [{"type": "step", "name": k, "value": v} for k, v in notes.items()]
             for start in range(0, len(records), WRITE_NOTES):
@@ -4974,12 +4981,12 @@ class JobSteps:
         raise error
 
     def _read_saved_names(self) -> None:
-        keys = self._job.checkpoint if isinstance(self._job.checkpoint, dict) else {}
+        keys = self._job._checkpoint if isinstance(self._job._checkpoint, dict) else {}
         self._float_names = FloatNames({*keys, *self._records.main, *self._records.backoffs})
 
     def _read_checkpoint_notes(self) -> None:
-        if isinstance(self._job.checkpoint, dict):
-            for key, value in self._job.checkpoint.items():
+        if isinstance(self._job._checkpoint, dict):
+            for key, value in self._job._checkpoint.items():
                 if key.startswith(NUMBERED_STEP) and is_note(key):
                     note = StepNote(value, self._records.last_wait_index >= 0)
                     self._calls.notes.add(record_name(key), note)
@@ -4998,7 +5005,7 @@ class JobSteps:
             self._run.notify()
 
     def _saved(self) -> Message:
-        steps = self._job.checkpoint
+        steps = self._job._checkpoint
         if isinstance(steps, dict):
             return steps
         if steps is None or self._is_recording:
@@ -5007,7 +5014,28 @@ class JobSteps:
 
     async def _save_step(self, key: str, value: Any) -> bool:
         async with self._writer.turn:
+            if self._saved().get(STEPS_MARK) is True and await self._extend({key: value}):
+                return True
             return await self._save({**self._saved(), key: value, STEPS_MARK: True})
+
+    async def _extend(self, added: Message) -> bool:
+        """Sends only new keys, if it can. After an error, a whole save finds out what it means."""
+        saved, writer = self._saved(), self._writer
+        is_possible = self._holder.appends and writer.is_checkpoint_stored
+        if not is_possible or self._run.ending is not None or any(key in saved for key in added):
+            return False
+        try:
+            await writer.record(append=added)
+        except BaseException as error:
+            writer.is_checkpoint_stored = False
+            if isinstance(error, Exception):
+                return False
+            raise
+        merged = {**saved, **json_copy(added)}
+        if any(key.isdigit() for key in added):  # A node puts such keys first.
+            merged = {key: merged[key] for key in json_copy(dict.fromkeys(merged))}
+        self._job._checkpoint = merged
+        return True
 
     async def _save(self, checkpoint: Message) -> bool:
         """Replaces the checkpoint, unless that is too large."""
@@ -5056,8 +5084,9 @@ class JobSteps:
                 ]
                 if moved:
                     rest.pop(STEPS_MARK, None)
+                    self._writer.is_checkpoint_stored = False
                     await self._writer.record(steps=moved, checkpoint=rest)
-                    self._job.checkpoint = rest
+                    self._job._checkpoint = rest
             if records:
                 await self._writer.record(steps=records)
 
@@ -5144,7 +5173,7 @@ class Job:
         self.key: str | None = delivery.get("key")
         self.group: str | None = delivery.get("group")
         self.traceparent: str | None = delivery.get("traceparent")
-        self.checkpoint: Any = delivery.get("checkpoint")
+        self._checkpoint: Any = delivery.get("checkpoint")
         self.deadline = steady_time() + timeout
         self.cancelled = Expiry()  # Set when the handler must stop.
         self._is_aborted = False
@@ -5157,7 +5186,7 @@ class Job:
         self._has_succeeded = False
         self._state = JobRun(self.cancelled)
         self._built_steps: JobSteps | None = None
-        if "workflow" in delivery or self.checkpoint is not None:
+        if "workflow" in delivery or self._checkpoint is not None:
             self._build_steps()
 
     @property
@@ -5172,6 +5201,18 @@ class Job:
                 job = weakref.proxy(self)
                 self._built_steps = JobSteps(job, self._holder, self._writer, self._state)
             return self._built_steps
+
+    @property
+    def checkpoint(self) -> Any:
+        """The last one saved, or None."""
+        checkpoint = self._checkpoint
+        self._writer.is_checkpoint_stored = False  # Only now: another thread may be saving.
+        return checkpoint
+
+    @checkpoint.setter
+    def checkpoint(self, checkpoint: Any) -> None:
+        self._checkpoint = checkpoint
+        self._writer.is_checkpoint_stored = False
 
     def step(
         self,
@@ -5382,9 +5423,11 @@ class Job:
     async def _save_checkpoint(self, checkpoint: Any) -> None:
         self._build_steps()
         async with self._writer.turn:
+            self._writer.is_checkpoint_stored = False
             with self._storing("checkpoint"):
                 await self._save(checkpoint=checkpoint)
-            self.checkpoint = json_copy(checkpoint)
+            self._writer.is_checkpoint_stored = True
+            self._checkpoint = json_copy(checkpoint)
 
     async def _save(self, **fields: Any) -> None:
         async with self._writer.turn:
@@ -6073,6 +6116,7 @@ class Consumer:
         self.jobs: dict[str, Job] = {}  # Until they are settled.
         self.running = 0  # Those of them that occupy a slot.
         self.ended = Cancellation()
+        self.appends: bool = opened.get("appends", False)
         self._worker = worker
         self._id: str = opened["consumer"]
         self._lease_s: float = opened["leaseMs"] / 1_000 - CONSUMER_MARGIN_S
@@ -6325,6 +6369,7 @@ class Consumer:
             while not self.ended.wait(min(HEARTBEAT_S, self._lease_s / 3)):
                 sent_at = steady_time()
                 reply = complete(self.send({"op": "heartbeat", "consumer": self._id}))
+                self.appends |= reply.get("appends", False)
                 with self._changed:
                     self.check_lease()  # A handler may have seen it expire.
                     self._held_until = sent_at + self._lease_s

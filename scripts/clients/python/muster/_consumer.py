@@ -128,6 +128,7 @@ class Consumer:
         self.jobs: dict[str, Job] = {}  # Until they are settled.
         self.running = 0  # Those of them that occupy a slot.
         self.ended = Cancellation()
+        self.appends: bool = opened.get("appends", False)
         self._worker = worker
         self._id: str = opened["consumer"]
         self._lease_s: float = opened["leaseMs"] / 1_000 - CONSUMER_MARGIN_S
@@ -380,6 +381,7 @@ class Consumer:
             while not self.ended.wait(min(HEARTBEAT_S, self._lease_s / 3)):
                 sent_at = steady_time()
                 reply = complete(self.send({"op": "heartbeat", "consumer": self._id}))
+                self.appends |= reply.get("appends", False)
                 with self._changed:
                     self.check_lease()  # A handler may have seen it expire.
                     self._held_until = sent_at + self._lease_s

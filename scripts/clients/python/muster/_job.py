@@ -70,7 +70,7 @@ class Job:
         self.key: str | None = delivery.get("key")
         self.group: str | None = delivery.get("group")
         self.traceparent: str | None = delivery.get("traceparent")
-        self.checkpoint: Any = delivery.get("checkpoint")
+        self._checkpoint: Any = delivery.get("checkpoint")
         self.deadline = steady_time() + timeout
         self.cancelled = Expiry()  # Set when the handler must stop.
         self._is_aborted = False
@@ -83,7 +83,7 @@ class Job:
         self._has_succeeded = False
         self._state = JobRun(self.cancelled)
         self._built_steps: JobSteps | None = None
-        if "workflow" in delivery or self.checkpoint is not None:
+        if "workflow" in delivery or self._checkpoint is not None:
             self._build_steps()
 
     @property
@@ -98,6 +98,18 @@ class Job:
                 job = weakref.proxy(self)
                 self._built_steps = JobSteps(job, self._holder, self._writer, self._state)
             return self._built_steps
+
+    @property
+    def checkpoint(self) -> Any:
+        """The last one saved, or None."""
+        checkpoint = self._checkpoint
+        self._writer.is_checkpoint_stored = False  # Only now: another thread may be saving.
+        return checkpoint
+
+    @checkpoint.setter
+    def checkpoint(self, checkpoint: Any) -> None:
+        self._checkpoint = checkpoint
+        self._writer.is_checkpoint_stored = False
 
     def step(
         self,
@@ -308,9 +320,11 @@ class Job:
     async def _save_checkpoint(self, checkpoint: Any) -> None:
         self._build_steps()
         async with self._writer.turn:
+            self._writer.is_checkpoint_stored = False
             with self._storing("checkpoint"):
                 await self._save(checkpoint=checkpoint)
-            self.checkpoint = json_copy(checkpoint)
+            self._writer.is_checkpoint_stored = True
+            self._checkpoint = json_copy(checkpoint)
 
     async def _save(self, **fields: Any) -> None:
         async with self._writer.turn:

@@ -16,6 +16,8 @@ WRITE_RETRY_S = 0.25  # After a write was refused for a reason that may pass.
 class JobHolder(Protocol):
     """What a job needs of its consumer."""
 
+    appends: bool  # Whether a write may have `append`.
+
     async def send(self, request: Message, traceparent: str | None = None) -> Message: ...
 
     async def settle_with_take(self, token: str, settlement: bytes) -> bool:
@@ -57,6 +59,8 @@ class JobWriter:
     def __init__(self, token: str, holder: JobHolder, cancelled: Cancellation) -> None:
         self.turn = WriteTurn()
         self.is_settled = False
+        # Whether the engine has the job's checkpoint, and the handler cannot have changed it since.
+        self.is_checkpoint_stored = False
         self.unstorable: tuple[BaseException, str] | None = None  # The last error, and of what.
         self._token, self._holder, self._cancelled = token, holder, cancelled
         self._version = 0

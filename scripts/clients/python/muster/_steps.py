@@ -58,7 +58,7 @@ class SteppedJob(Protocol):
     queue: str
     message: Message
     traceparent: str | None
-    checkpoint: Any
+    _checkpoint: Any
     cancelled: Expiry
 
     async def _save_checkpoint(self, checkpoint: Any) -> None: ...
@@ -316,7 +316,10 @@ class JobSteps:
             keyed = {NUMBERED_STEP + name: value for name, value in notes.items()}
             merged = {**self._saved(), **keyed}
             kept = {k: v for k, v in merged.items() if v is not None or k not in keyed}
-            if not self._is_recording and await self._save(kept):
+            is_added = len(kept) == len(merged)
+            if not self._is_recording and (
+                (is_added and await self._extend(keyed)) or await self._save(kept)
+            ):
                 return self._passed.extend(keyed)
             records = [{"type": "step", "name": k, "value": v} for k, v in notes.items()]
             for start in range(0, len(records), WRITE_NOTES):
@@ -434,12 +437,12 @@ class JobSteps:
         raise error
 
     def _read_saved_names(self) -> None:
-        keys = self._job.checkpoint if isinstance(self._job.checkpoint, dict) else {}
+        keys = self._job._checkpoint if isinstance(self._job._checkpoint, dict) else {}
         self._float_names = FloatNames({*keys, *self._records.main, *self._records.backoffs})
 
     def _read_checkpoint_notes(self) -> None:
-        if isinstance(self._job.checkpoint, dict):
-            for key, value in self._job.checkpoint.items():
+        if isinstance(self._job._checkpoint, dict):
+            for key, value in self._job._checkpoint.items():
                 if key.startswith(NUMBERED_STEP) and is_note(key):
                     note = StepNote(value, self._records.last_wait_index >= 0)
                     self._calls.notes.add(record_name(key), note)
@@ -458,7 +461,7 @@ class JobSteps:
             self._run.notify()
 
     def _saved(self) -> Message:
-        steps = self._job.checkpoint
+        steps = self._job._checkpoint
         if isinstance(steps, dict):
             return steps
         if steps is None or self._is_recording:
@@ -467,7 +470,28 @@ class JobSteps:
 
     async def _save_step(self, key: str, value: Any) -> bool:
         async with self._writer.turn:
+            if self._saved().get(STEPS_MARK) is True and await self._extend({key: value}):
+                return True
             return await self._save({**self._saved(), key: value, STEPS_MARK: True})
+
+    async def _extend(self, added: Message) -> bool:
+        """Sends only new keys, if it can. After an error, a whole save finds out what it means."""
+        saved, writer = self._saved(), self._writer
+        is_possible = self._holder.appends and writer.is_checkpoint_stored
+        if not is_possible or self._run.ending is not None or any(key in saved for key in added):
+            return False
+        try:
+            await writer.record(append=added)
+        except BaseException as error:
+            writer.is_checkpoint_stored = False
+            if isinstance(error, Exception):
+                return False
+            raise
+        merged = {**saved, **json_copy(added)}
+        if any(key.isdigit() for key in added):  # A node puts such keys first.
+            merged = {key: merged[key] for key in json_copy(dict.fromkeys(merged))}
+        self._job._checkpoint = merged
+        return True
 
     async def _save(self, checkpoint: Message) -> bool:
         """Replaces the checkpoint, unless that is too large."""
@@ -516,8 +540,9 @@ class JobSteps:
                 ]
                 if moved:
                     rest.pop(STEPS_MARK, None)
+                    self._writer.is_checkpoint_stored = False
                     await self._writer.record(steps=moved, checkpoint=rest)
-                    self._job.checkpoint = rest
+                    self._job._checkpoint = rest
             if records:
                 await self._writer.record(steps=records)
 
