@@ -49,6 +49,13 @@ export { checkOptions } from "./handlers.ts";
 export type { Family, FamilyContext, Home, Located } from "./family.ts";
 export { type Flow, NEVER } from "./flow.ts";
 export type { GroupLimits, Groups, Head } from "./groups.ts";
-export { bytesOf, type EntryRow, type Journal, type SignalRow, type WaitRow } from "./journal.ts";
+export {
+  type AppendedRow,
+  bytesOf,
+  type EntryRow,
+  type Journal,
+  type SignalRow,
+  type WaitRow,
+} from "./journal.ts";
 export { hashOf } from "./waits.ts";
 export { basisOf, checkRerun, checkSignal } from "./workflows.ts";
