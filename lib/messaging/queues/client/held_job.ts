@@ -216,7 +216,9 @@ export class HeldJob implements Job {
   }
 
   async save(checkpoint: Json): Promise<void> {
-    await this.#stepsOfRun.run.during(this.#checkpointOfRun.save(checkpoint));
+    // The steps read the checkpoint when they are first used, so it is replaced before that.
+    const saving = this.#checkpointOfRun.save(checkpoint);
+    await this.#stepsOfRun.run.during(saving);
   }
 
   async progress(progress: Json): Promise<void> {
