@@ -5,6 +5,7 @@ import {
   type JsonObject,
   plainJson,
 } from "../../../base/core/mod.ts";
+import type { Command, Operation, Transaction } from "./command.ts";
 import { VALUE_DEPTH } from "./limits.ts";
 
 /** The UTF-8 length of `JSON.stringify(value)`; `undefined` if not JSON or nested too deeply. */
@@ -101,4 +102,23 @@ export function jsonEquals(left: Json | EncodedJson, right: Json | EncodedJson):
     names.every((name) =>
       Object.hasOwn(right, name) && jsonEquals(left[name] as Json, right[name] as Json)
     );
+}
+
+/** Replaces the values that a command puts. The command need not be valid, and is not changed. */
+export function withValues<C extends Command | Operation>(
+  command: C,
+  replace: (value: Json) => Json,
+): C {
+  if (command?.type === "put" || command?.type === "cas") {
+    const value = replace(command.value);
+    return value === command.value ? command : { ...command, value };
+  }
+  if (command?.type !== "transaction") return command;
+  const copy: Transaction = { ...command };
+  for (const name of ["then", "else"] as const) {
+    const branch = copy[name];
+    if (!Array.isArray(branch)) continue;
+    copy[name] = branch.map((each) => each?.type === "put" ? withValues(each, replace) : each);
+  }
+  return copy as C;
 }

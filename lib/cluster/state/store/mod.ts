@@ -200,9 +200,9 @@ export { holds } from "./transaction.ts";
 export { EPOCH_TABLE, epochOf } from "./epoch_table.ts";
 export { featureGate } from "./feature_gate.ts";
 export { type KeyChanges, stageKeys } from "./staged_keys.ts";
-export { jsonBytes, jsonEquals } from "./json_value.ts";
+export { jsonBytes, jsonEquals, withValues } from "./json_value.ts";
 export { VALUE_DEPTH } from "./limits.ts";
-export { storedIfValid, withValues } from "./stored_value.ts";
+export { storedIfValid } from "./stored_value.ts";
 export {
   type LeaseInfo,
   type ListOptions,
