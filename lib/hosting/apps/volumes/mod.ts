@@ -27,6 +27,7 @@
  * | what a mount leaves in a volume              | `mount_points.ts`         |
  * | a member's answers to the master             | `service.ts`              |
  * | `tar` and `du`                               | `tools.ts`                |
+ * | starting a part of Muster in a sandbox       | `own_program.ts`          |
  * | asking the members what they have            | `survey.ts`               |
  * | the checks before a rollout, and new volumes | `placement.ts`, `home.ts` |
  * | the master's part in a move                  | `moves.ts`                |
@@ -47,6 +48,7 @@ export type {
 } from "../volume_inventory.ts";
 export * from "./moves.ts";
 export { type HomeInput, mismatchOn, type UsedVolume, usedVolumes } from "./home.ts";
+export { type OwnProgram, ownProgram } from "./own_program.ts";
 export { usersOf } from "./owners.ts";
 export * from "./placement.ts";
 export { previousOf } from "./previous.ts";

@@ -40,6 +40,8 @@ export interface RoundEvents {
 
 /** Schedules the rounds of one application. */
 export class OutgoingRounds {
+  /** The last round that had changes, and the file that took longest in it or in the next. */
+  lastRound: { durationMs: Millis; slowest?: { path: string; bytes: number } } | undefined;
   readonly #context: AppContext;
   readonly #copies: LocalCopies;
   readonly #fence: ProcessFence;
@@ -51,6 +53,8 @@ export class OutgoingRounds {
   readonly #compared: Promise<unknown>;
   /** Whether this member was the standby in the previous assignment. */
   #wasStandby = false;
+  /** The next round, while callers of `catchUp` wait for its start. */
+  #awaited: Promise<void> | undefined;
   #failure: RoundFailure | undefined;
   #triedBarrier: number | undefined;
   #dueAt: Millis = 0;
@@ -83,6 +87,20 @@ export class OutgoingRounds {
   /** Sends a round now, after any that is in progress. */
   flush(): Promise<void> {
     return this.#turn.run(() => this.#attempt());
+  }
+
+  /** Resolves once the standby has every change from before the call. Callers share rounds. */
+  catchUp(): Promise<void> {
+    return this.#awaited ??= this.#turn.run(async () => {
+      this.#awaited = undefined;
+      const { clock } = this.#context.node.ports;
+      const before = this.#link?.confirmed()?.number;
+      const startedAt = clock.now();
+      await this.#attempt();
+      const hasSent = this.#link?.confirmed()?.number !== before && this.#failure === undefined;
+      if (!hasSent) throw new Error(this.#failure?.message ?? "there is no standby");
+      this.lastRound = { durationMs: clock.now() - startedAt };
+    });
   }
 
   /** Sends the rounds that are due, until `context.over` aborts. */

@@ -22,7 +22,7 @@ import {
   visit,
 } from "./listing.ts";
 import { type Changes, findChanges, type Plan, planUpdate } from "./plan.ts";
-import type { RoundOrder } from "./round.ts";
+import type { FencedOrder } from "./round.ts";
 import { encodeRecords, failure, type Outcome, type Sandbox, type Shell } from "./shell.ts";
 import { CLEAR_STAGE, COMPARE_WITH_STAGE, LIVE, Stage } from "./stage.ts";
 
@@ -47,9 +47,9 @@ export class LiveVolumes {
   pausedMs = 0;
   readonly #sandbox: Sandbox;
   readonly #shell: Shell;
-  readonly #order: RoundOrder;
+  readonly #order: FencedOrder;
 
-  constructor(sandbox: Sandbox, shell: Shell, order: RoundOrder) {
+  constructor(sandbox: Sandbox, shell: Shell, order: FencedOrder) {
     this.#sandbox = sandbox;
     this.#shell = shell;
     this.#order = order;

@@ -38,14 +38,18 @@ export interface RoundDependencies {
   readonly files: FileSystem;
   /** A directory for this side alone, on the volumes' disk. Only its parent has to exist. */
   readonly directory: string;
+  /** `false` on a node without `--isolate`, whose tools run without a sandbox. */
+  readonly isIsolated?: boolean;
 }
 
 /** A round to send. */
 export interface RoundOrder extends Omit<Round, "capturedAt"> {
   /** Where a volume's files are. */
   directoryOf(name: string): string;
-  /** The processes that can write them. */
-  readonly fence: ProcessFence;
+  /** The processes that can write them. Without it nothing pauses, so the round may be no moment. */
+  readonly fence: ProcessFence | undefined;
+  /** Whether the volumes are given up after it. It then also checks the feed of changes. */
+  readonly isFinal?: boolean;
   /** How long those may be paused. */
   readonly pauseMs: number;
   /** Whether the holder has crashed since its last round, and so may have lost writes. */
@@ -55,6 +59,9 @@ export interface RoundOrder extends Omit<Round, "capturedAt"> {
   /** Runs after the last read of the volumes. If it throws, the standby commits nothing. */
   verify(): Promise<void>;
 }
+
+/** An order with a fence. */
+export type FencedOrder = RoundOrder & { readonly fence: ProcessFence };
 
 /**
  * A volume of the standby's complete round, which is set aside because the next round may destroy

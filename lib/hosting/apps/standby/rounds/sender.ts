@@ -19,14 +19,20 @@ import { LiveVolumes, type Scan } from "./live_volumes.ts";
 import { PauseBackoff } from "./pause_backoff.ts";
 import { type Changes, findChanges, planUpdate } from "./plan.ts";
 import { CopyMemory, RemoteCopy } from "./remote_copy.ts";
-import { needsPool, type RoundDependencies, type RoundOrder, type SentRound } from "./round.ts";
+import {
+  type FencedOrder,
+  needsPool,
+  type RoundDependencies,
+  type RoundOrder,
+  type SentRound,
+} from "./round.ts";
 import { checkRsync, COMPARE } from "./rsync.ts";
 import { Shell } from "./shell.ts";
 import { LIVE, STAGE } from "./stage.ts";
 
 /** A round in flight. */
 interface Sending {
-  readonly order: RoundOrder;
+  readonly order: FencedOrder;
   readonly volumes: LiveVolumes;
   readonly copy: RemoteCopy;
   /** See {@linkcode findDoubts}. */
@@ -59,13 +65,20 @@ export class RoundSender {
    */
   send(order: RoundOrder, signal: AbortSignal): Promise<SentRound> {
     const { files, directory } = this.#dependencies;
-    const sent = this.#connect(order, AbortSignal.any([signal, this.#stopped.signal])).catch(
-      async (error) => {
-        this.#successesInRow = 0;
-        await files.remove(`${directory}/${STAGE}`).catch(() => {});
-        throw error;
-      },
-    );
+    const fence = order.fence ?? {
+      isEmpty: false,
+      pause: () => Promise.resolve({ resume: () => Promise.resolve(true) }),
+      mappedInodes: () => Promise.resolve(new Set<string>()),
+      [Symbol.dispose]() {},
+    };
+    const sent = this.#connect({ ...order, fence }, AbortSignal.any([signal, this.#stopped.signal]))
+      .catch(
+        async (error) => {
+          this.#successesInRow = 0;
+          await files.remove(`${directory}/${STAGE}`).catch(() => {});
+          throw error;
+        },
+      );
     this.#idle = sent.catch(() => {});
     return sent;
   }
@@ -76,7 +89,7 @@ export class RoundSender {
     await this.#idle;
   }
 
-  async #connect(order: RoundOrder, signal: AbortSignal): Promise<SentRound> {
+  async #connect(order: FencedOrder, signal: AbortSignal): Promise<SentRound> {
     const { ports, files, directory } = this.#dependencies;
     signal.throwIfAborted();
     if (!files.info(directory)) await files.createDirectory(directory, 0o700);
