@@ -462,7 +462,7 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
   standby: {
     schema: { type: ["boolean", "object"] },
     expected: 'true, false, or an object like {"afterMs": 60000}',
-    description: "Copies the volumes asynchronously to a second member, which takes over if the " +
+    description: "Copies the volumes to a second member, which takes over if the " +
       "first member fails. It needs `--isolate`.",
     default: false,
     isApplicationOnly: true,

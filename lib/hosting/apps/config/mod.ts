@@ -86,6 +86,7 @@ export { overlaps } from "./release_paths.ts";
 export * from "./schedulers.ts";
 export { sharedNames } from "./shared_names.ts";
 export {
+  allowsLoss,
   defaultVolumesOf,
   type StandbyFields,
   type StandbyOptions,

@@ -128,7 +128,7 @@ export function readApplication(given: unknown): Application {
   const twice = shared?.find((name) => Object.hasOwn(application.env ?? {}, name));
   if (twice !== undefined) throw top.wrong("secrets", `"env" also sets ${twice}`);
   checkCopies(programsOf(application), application.volumes);
-  checkStandby(application);
+  checkStandby(application, programsOf(application).map(({ plan }) => plan));
   checkReplicas(programsOf(application), application.volumes);
   checkPlacement(programsOf(application));
   const indirect = Object.values(file.programs).flatMap(indirectSecrets);

@@ -10,22 +10,25 @@ import { agreedVariables } from "./hooks.ts";
 import { hasImageUsers } from "./image_source.ts";
 import { readApplication } from "./read_application.ts";
 import { hasCeleryPool, schedulerIn } from "./schedulers.ts";
+import { waitingStandbyOf } from "./standby_rules.ts";
 
 /**
  * An application as its release has it.
  *
- * @param mayShareEnv whether every member knows `sharesEnv`.
+ * @param isUpgraded whether every member knows `sharesEnv` and `standby.wait`.
  * @throws {TypeError} if the file must say how often a scheduler runs.
  */
-export function withDefaults(application: Application, mayShareEnv = true): Application {
+export function withDefaults(application: Application, isUpgraded = true): Application {
   const programs = { ...application.programs };
   for (const { plan } of programsOf(application).filter(isSupervised)) {
     const entry = withoutPublic(programs[plan.name] as JsonObject);
     programs[plan.name] = { ...entry, ...defaultsOf(application, plan) };
   }
   const { env, envFile } = agreedVariables(application);
-  const sharesEnv = mayShareEnv && (Object.keys(env).length > 0 || envFile !== undefined);
-  return { ...application, programs, ...sharesEnv && { sharesEnv } };
+  const sharesEnv = isUpgraded && (Object.keys(env).length > 0 || envFile !== undefined);
+  const plans = programsOf(application).map(({ plan }) => plan);
+  const standby = isUpgraded && waitingStandbyOf(application, plans);
+  return { ...application, programs, ...sharesEnv && { sharesEnv }, ...standby && { standby } };
 }
 
 /** Says which defaults are new in `next`, the release of the file `written`. */

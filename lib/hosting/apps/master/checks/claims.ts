@@ -6,6 +6,7 @@ import type { ForwardAuthPlan } from "../../../web/mod.ts";
 import type { ProgramEntry } from "../../../workers/configuration/mod.ts";
 import type { HttpOptions, ProgramPlan } from "../../../workers/mod.ts";
 import {
+  allowsLoss,
   type Application,
   imagesOf,
   namedPrograms,
@@ -83,8 +84,14 @@ export function* claimsOf(
     if (options.archive) yield { text: `an "archive" for ${text}` };
     yield* optionsOf(text, { copies: options.copies });
   }
-  // A standby takes disk space on a second member, and a failover can lose writes.
-  yield* optionsOf("a standby", standbyOptionsOf(application) ?? {});
+  // A standby takes disk space on a second member, and a failover can lose writes. To lose fewer
+  // needs no grant.
+  const { wait, maxLossMs, ...standby } = standbyOptionsOf(application) ?? {};
+  yield* optionsOf("a standby", {
+    ...standby,
+    ...wait === false && { wait },
+    ...allowsLoss(application) && { maxLossMs },
+  });
   for (const [name, options] of Object.entries(application.queues)) {
     const { to, transactional, onePhase, replies, topics, ...limits } = options;
     const text = `the queue ${quoted(name)}`;

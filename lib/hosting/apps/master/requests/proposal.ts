@@ -40,6 +40,9 @@ export async function proposalOf(
   if (Object.values(application.volumes ?? {}).some(({ owner }) => owner)) {
     await version.require(9, 'A volume\'s "owner"');
   }
+  if (typeof application.standby === "object" && "wait" in application.standby) {
+    await version.require(9, 'A standby\'s "wait"');
+  }
   checkRequestedImages(request, application);
   const before = apps.get(application.name) ?? newRecord(application.name);
   return {
@@ -68,14 +71,14 @@ function checkSyntax(given: JsonObject, written: Application): void {
 
 async function parse(
   given: JsonObject,
-  mayShareEnv: boolean,
+  isUpgraded: boolean,
 ): Promise<Record<"written" | "application", Application>> {
   try {
     const written = readApplication(asWritten(given));
     await checkSchedules(written);
     const [fault] = foreignSyntaxFaults(written);
     if (fault !== undefined) throw new TypeError(fault);
-    return { written, application: withDefaults(written, mayShareEnv) };
+    return { written, application: withDefaults(written, isUpgraded) };
   } catch (cause) {
     throw new ClusterError("BAD_REQUEST", messageOf(cause), { cause });
   }

@@ -86,6 +86,11 @@ export class Holder {
     return "has a standby, so it waits for the master";
   }
 
+  /** See `MemberStandbys.awaitStandby`. */
+  async awaitStandby(): Promise<void> {
+    await this.flush();
+  }
+
   /** Sends one more round. */
   async flush(): Promise<void> {
     await this.#rounds?.flush();

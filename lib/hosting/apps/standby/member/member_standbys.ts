@@ -79,6 +79,17 @@ export class MemberStandbys {
     if (obstacle !== undefined) throw new UnusableVolume(held, obstacle);
   }
 
+  /**
+   * Resolves when a response that a worker of `app` has just sent may go to the client: the standby
+   * has every change made before the call, or the cluster's state says that it is behind. It stays
+   * pending while neither is known, as without a quorum.
+   *
+   * @throws {ClusterError} `NOT_READY` once the lease has ended, or the node stops.
+   */
+  awaitStandby(app: string): Promise<void> {
+    return this.#rolesOf(app).holder.awaitStandby();
+  }
+
   /** Serves a request to this member as a standby. */
   async serve(request: StandbyRequest, call: ServedCall): Promise<StoredRound | null> {
     await this.#awaitRole(request, call.signal);

@@ -130,6 +130,7 @@ const CLAIMS: Record<string, Excess[]> = {
   ...imageSources("runtime"),
   "uses": [["uses", ["db/postgres"], 'the use of "db/postgres"']],
   "standby": [["standby", true, "for a standby"]],
+  "standby.wait": [["standby", { wait: false }, '"wait": false for a standby']],
   "standby.afterMs": [["standby", { afterMs: 20_000 }, '"afterMs": 20000 for a standby']],
   "standby.maxLossMs": [["standby", { maxLossMs: 900_000 }, '"maxLossMs": 900000 for a standby']],
   "standby.pauseMs": [["standby", { pauseMs: 500 }, '"pauseMs": 500 for a standby']],
@@ -305,6 +306,12 @@ Deno.test("a token keeps a granted standby in either form, but cannot let it los
   checkGrant(record, changed({ standby: { maxLossMs: 300_000 } }), []);
   const lossier = changed({ standby: { maxLossMs: 900_000 } });
   assertThrows(() => checkGrant(record, lossier, []), ClusterError, '"maxLossMs": 900000');
+
+  const waiting = changed({ standby: { wait: true } });
+  checkGrant(record, waiting, []);
+  for (const standby of [{ wait: false }, { wait: true, maxLossMs: 300_000 }]) {
+    assertThrows(() => checkGrant(recordOf(waiting), changed({ standby }), []), ClusterError);
+  }
 });
 
 Deno.test("a token can neither open a protected site nor free its secret", () => {
