@@ -71,6 +71,12 @@ export type Command =
   | { type: "member"; facts: MemberFacts }
   | { type: "phase"; phase: ProxyPhase; timeoutMs: number };
 
+/** A line from the proxy: may it release the responses that an application has sent so far? */
+export type StandbyQuery = readonly [id: number, app: string];
+
+/** A line from the node: a command, or the answer to the `StandbyQuery` with that id. */
+export type NodeLine = readonly [id: number, content: Command | boolean];
+
 /** The result of a command. */
 export interface Reply {
   /** For `open`: the IP address and the port. */
@@ -92,7 +98,7 @@ export interface TrafficReport {
   readonly latencySumMs: number;
 }
 
-/** One line of the proxy's standard output. */
+/** Any other line of the proxy's standard output. */
 export interface Report {
   readonly traffic: readonly TrafficReport[];
   /** The routes, except those whose port could not be bound again. */

@@ -246,6 +246,9 @@ class ProxyHandle implements WebProxy {
     this.#checkRuntime();
     const process = new ProxyProcess(this.#context, {
       report: (report) => this.#record(report),
+      // A deploy may just have turned `wait` off.
+      confirm: async (app) =>
+        await this.#facts.awaitedStandbys?.find((each) => each.app === app)?.confirm(),
       lost: (why, hadStarted) => this.#lost(why, hadStarted),
     }, this.#facts.project);
     this.#restart?.cancel();

@@ -1,7 +1,7 @@
 import { ClusterError, messageOf, type RunningProcess, type Timer } from "../../base/core/mod.ts";
 import { PROJECT_DISK, repositoryOf } from "../exclusions/mod.ts";
 import { PROXY_SILENCE_MS, PROXY_START_MS, REPORT_MS } from "./limits.ts";
-import type { Command, Reply, Report } from "./messages.ts";
+import type { Command, Reply, Report, StandbyQuery } from "./messages.ts";
 import { proxyCommand, proxyPreamble } from "./proxy_entry.ts";
 import type { ProxyContext } from "./types.ts";
 
@@ -11,6 +11,8 @@ const ENVIRONMENT = { NODE_USE_ENV_PROXY: "0", NODE_OPTIONS: "", NO_COLOR: "1" }
 /** What a proxy process tells its owner. */
 export interface ProxyEvents {
   report(report: Report): void;
+  /** See `AwaitedStandby.confirm`. */
+  confirm(app: string): Promise<void>;
   /** It ended, other than by `stop`. */
   lost(why: string, hadStarted: boolean): void;
 }
@@ -73,12 +75,13 @@ export class ProxyProcess {
   }
 
   #receive(text: string): void {
-    let report: Report;
+    let report: Report | StandbyQuery;
     try {
       report = JSON.parse(text);
     } catch (error) {
       return this.#kill(`sent an invalid report (${messageOf(error)})`);
     }
+    if (!("replies" in report)) return void this.#answer(report);
     this.#hasStarted = true;
     this.#silentMs = 0;
     this.#events.report(report);
@@ -86,6 +89,11 @@ export class ProxyProcess {
       this.#pending.get(id)?.(reply);
       this.#pending.delete(id);
     }
+  }
+
+  async #answer([id, app]: StandbyQuery): Promise<void> {
+    const isConfirmed = await this.#events.confirm(app).then(() => true, () => false);
+    this.#process.write(JSON.stringify([id, isConfirmed]));
   }
 
   #watch(): void {

@@ -333,8 +333,18 @@ export interface MemberFacts {
   readonly maintenance?: readonly Maintenance[];
   /** The applications that are moving to their standbys. */
   readonly moves?: readonly Move[];
+  /** The applications whose responses to unsafe methods wait for their standbys. */
+  readonly awaitedStandbys?: readonly AwaitedStandby[];
   /** The directory of `muster dev`. The proxy may read it, if it is set before that starts. */
   readonly project?: string;
+}
+
+/** The standby of an application with `standby.wait`. */
+export interface AwaitedStandby {
+  /** The application's name. */
+  readonly app: string;
+  /** Resolves when the responses so far may leave, and rejects if they must not. Node only. */
+  confirm(): Promise<void>;
 }
 
 /** An application whose programs stop on one member and start on another. */

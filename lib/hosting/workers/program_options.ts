@@ -1,6 +1,6 @@
 import type { Isolation, Millis, StopSignal } from "../../base/core/mod.ts";
 import type { SupervisionOptions, WorkerProtocol } from "./supervision/mod.ts";
-import type { Certify, HttpOptions, StaticPlan } from "../web/mod.ts";
+import type { AwaitedStandby, Certify, HttpOptions, StaticPlan } from "../web/mod.ts";
 import type { ProgramView } from "../../base/wire/mod.ts";
 import type { ServiceFeatures } from "../../base/rpc/mod.ts";
 
@@ -245,6 +245,8 @@ export interface Site extends Pick<ProgramPlan, "secrets" | "certify"> {
   readonly isForwarded: boolean;
   /** Whether this member runs it. */
   readonly runsHere: boolean;
+  /** Set if its application's responses wait for a standby. */
+  readonly awaitedStandby?: AwaitedStandby;
   /** Adds a line to its log. */
   log(line: string): void;
 }

@@ -16,6 +16,7 @@ import {
 import { PeerNetwork } from "../../../lib/hosting/web/peers/mod.ts";
 import { PublicClients } from "../../../lib/hosting/web/proxy/public_clients.ts";
 import { RelayServer } from "../../../lib/hosting/web/proxy/relay_server.ts";
+import { StandbyWaits } from "../../../lib/hosting/web/proxy/standby_waits.ts";
 import { WorkerConnections } from "../../../lib/hosting/web/proxy/worker_connections.ts";
 import { dial, exchange } from "../../support/echo_server.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -43,7 +44,7 @@ Deno.test("a drain waits for requests, and not for idle connections", async () =
     { texts: ["query", "rows", "query"], outcome: "drained" },
   ];
   for (const { texts, isServed = false, outcome } of cases) {
-    const connections = new WorkerConnections();
+    const connections = new WorkerConnections(new StandbyWaits());
     let reading = Promise.withResolvers<Uint8Array>();
     let found: string | undefined;
     const end = connections.watch({ program, port: 1 }, {
@@ -69,7 +70,10 @@ Deno.test("a drain waits for requests, and not for idle connections", async () =
 Deno.test("a client waits for as long as another member replaces its program", async () => {
   await using cleanups = new AsyncDisposableStack();
   const networks = [new PeerNetwork(), new PeerNetwork()];
-  const [near, far] = networks.map((each) => new RelayServer(each)) as [RelayServer, RelayServer];
+  const [near, far] = networks.map((each) => new RelayServer(each, new StandbyWaits())) as [
+    RelayServer,
+    RelayServer,
+  ];
   const sweep = () => networks.forEach((each) => each.sweep(performance.now()));
   cleanups.adopt(setInterval(sweep, 10), clearInterval);
   for (const each of networks) cleanups.defer(() => each.follow(null));
@@ -98,7 +102,7 @@ Deno.test("publishing a port keeps its private clients, and ending that closes t
   ignore: Deno.build.os !== "linux",
 }, async () => {
   await using cleanups = new AsyncDisposableStack();
-  const relays = new RelayServer(new PeerNetwork());
+  const relays = new RelayServer(new PeerNetwork(), new StandbyWaits());
   cleanups.defer(() => relays.apply({ relays: [], workers: [] }));
   using server = Deno.listen({ hostname: host, port: 0 });
   const workers = [{ program, port: server.addr.port }];
@@ -116,7 +120,7 @@ Deno.test("an outside client that ignores the program's close loses its place", 
   ignore: Deno.build.os !== "linux",
 }, async () => {
   await using cleanups = new AsyncDisposableStack();
-  const relays = new RelayServer(new PeerNetwork());
+  const relays = new RelayServer(new PeerNetwork(), new StandbyWaits());
   cleanups.defer(() => relays.apply({ relays: [], workers: [] }));
   using server = Deno.listen({ hostname: host, port: 0 });
   const relay = { host, port: freePort(), program, bind };
@@ -141,7 +145,7 @@ Deno.test("a silent peer delays only the outside clients of its own programs", {
   let dials = 0;
   peers.instancesOf = () => [{ id: "silent" as NodeId, name: "silent", details: {} }];
   peers.connect = () => new Promise(() => dials++);
-  const relays = new RelayServer(peers);
+  const relays = new RelayServer(peers, new StandbyWaits());
   cleanups.defer(() => relays.apply({ relays: [], workers: [] }));
   using server = Deno.listen({ hostname: host, port: 0 });
   const near = { host, port: freePort(), program, bind };

@@ -104,6 +104,33 @@ test("a killed or hung proxy is replaced, with its routes and totals", async (pr
   ]);
 });
 
+test("responses wait for the node's word on a standby, also after a crash", async (proxy) => {
+  await using worker = await startWorker("ok");
+  const waits: PromiseWithResolvers<void>[] = [];
+  const confirm = () => {
+    waits.push(Promise.withResolvers());
+    return waits.at(-1)!.promise;
+  };
+  await proxy.describe({ awaitedStandbys: [{ app: "shop", confirm }] });
+  const route = await proxy.open("shop/web", { port: freePort() }, { owner: "shop" });
+  await route.setUpstreams([worker.port]);
+  const post = async (decide: (wait: PromiseWithResolvers<void>) => unknown) => {
+    const answer = ask(route.port, "POST /");
+    await eventually("the node is asked", () => waits.length > 0);
+    await decide(waits.pop()!);
+    return await answer;
+  };
+  const crash = async (wait: PromiseWithResolvers<void>) => {
+    Deno.kill(proxy.pid as number, "SIGKILL");
+    await eventually("it is replaced", () => proxy.restarts === 1);
+    await untilServed(route.port);
+    wait.resolve();
+  };
+  assertEquals(await post(crash), "");
+  assertMatch(await post(({ reject }) => reject(new Error("no lease"))), /^503 /);
+  assertEquals(await post(({ resolve }) => resolve()), "200 ok");
+});
+
 test("a hold outlasts a crash of the proxy, and passes the probe", async (proxy) => {
   await using worker = await startWorker("ok");
   const route = await proxy.open("web", { port: freePort() });

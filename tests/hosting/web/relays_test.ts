@@ -7,6 +7,7 @@ import { RELAY_OUTAGE_MS } from "../../../lib/hosting/web/limits.ts";
 import { FramedStream } from "../../../lib/hosting/web/proxy/framed_stream.ts";
 import { PeerNetwork } from "../../../lib/hosting/web/peers/mod.ts";
 import { RelayServer } from "../../../lib/hosting/web/proxy/relay_server.ts";
+import { StandbyWaits } from "../../../lib/hosting/web/proxy/standby_waits.ts";
 import { dial, exchange } from "../../support/echo_server.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePorts } from "../../support/free_ports.ts";
@@ -18,7 +19,10 @@ for (const way of ["on one member", "between members", "between members with TLS
   Deno.test(`a relay passes bytes and their end ${way}`, async (t) => {
     await using cleanups = new AsyncDisposableStack();
     const networks = [0, 1].map(() => new PeerNetwork());
-    const [near, far] = networks.map((each) => new RelayServer(each)) as [RelayServer, RelayServer];
+    const [near, far] = networks.map((each) => new RelayServer(each, new StandbyWaits())) as [
+      RelayServer,
+      RelayServer,
+    ];
     const sweep = () => networks.forEach((each) => each.sweep(performance.now()));
     cleanups.adopt(setInterval(sweep, 10), clearInterval);
     for (const each of networks) cleanups.defer(() => each.follow(null));
@@ -111,7 +115,7 @@ Deno.test("a copy that was replaced can neither be reached, nor reach the others
   for (const each of [near, far]) cleanups.defer(() => each.follow(null));
   const route = copyRoute(program, 2, "PORT");
   const workers = [program, route].map((program) => ({ program, port: 1, copy: "b" }));
-  await new RelayServer(far).apply({ relays: [], workers });
+  await new RelayServer(far, new StandbyWaits()).apply({ relays: [], workers });
   const plans = await linkPeers([near, far], [{ kind: "tcp", program }]);
   // Tells one proxy which copy each member should have. `near` is member m0, and `far` is m1.
   const tell = (network: PeerNetwork, copies: Record<string, string>) => {

@@ -7,12 +7,15 @@ import { eventually } from "../eventually.ts";
 /** The proxy in this process, with a fast sweep. */
 export class Proxy implements AsyncDisposable {
   readonly server: ProxyServer;
+  /** The ids of its queries about standbys. */
+  readonly queries: number[] = [];
   isSweeping = true;
   readonly #sweep = setInterval(() => this.isSweeping && this.server.sweep(), 10);
   #routes = 0;
 
   constructor(limits: Partial<ProxyLimits> = {}) {
-    this.server = new ProxyServer({ ...PROXY_LIMITS, ...limits }, () => {});
+    const all = { ...PROXY_LIMITS, ...limits };
+    this.server = new ProxyServer(all, () => {}, undefined, ([id]) => this.queries.push(id));
   }
 
   /** Opens the next route, counted from 0, and returns its port. */

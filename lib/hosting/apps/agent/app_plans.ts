@@ -20,6 +20,7 @@ import {
   needsRelays,
   outputsOf,
   programsOf,
+  standbyOptionsOf,
   usesEtcd,
   variablesFor,
   volumeMountsOf,
@@ -124,6 +125,7 @@ export class AppPlans {
   ): Site[] {
     const app = this.#name;
     const { number, application } = release;
+    const awaitedStandby = { app, confirm: () => this.#dependencies.standbys.awaitStandby(app) };
     return programsOf(application).flatMap(({ plan: { name, http, supervision } }): Site[] => {
       if (http === undefined) return [];
       const versions = Object.fromEntries(
@@ -138,6 +140,7 @@ export class AppPlans {
         runsHere: plans.some((plan) => plan.name === name),
         secrets: { versions, fetch: (signal: AbortSignal) => this.secretValues(versions, signal) },
         certify: this.#dependencies.certify,
+        ...standbyOptionsOf(application)?.wait && { awaitedStandby },
         log: (text) => this.#dependencies.log({ app, release: number, source: name, text }),
       }];
     });

@@ -18,7 +18,7 @@ export interface AgentDependencies {
   readonly store: ReleaseStore;
   readonly images: UnpackedLayers;
   readonly volumes: MemberVolumes;
-  readonly standbys: Pick<MemberStandbys, "assign" | "check">;
+  readonly standbys: Pick<MemberStandbys, "assign" | "awaitStandby" | "check">;
   readonly processes: Processes;
   /** Whether every process of an application runs in a sandbox. */
   readonly isolates: boolean;

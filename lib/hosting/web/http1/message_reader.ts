@@ -51,6 +51,11 @@ export class MessageReader {
     return part === "fields" ? "head" : part === "failed" ? part : "body";
   }
 
+  /** Whether it is in the body of a response that ends only with its connection. */
+  get endsAtClose(): boolean {
+    return this.#missingBytes === Infinity;
+  }
+
   /**
    * Parses input, and returns how many bytes of it. It stops at the end of a message, where the
    * caller decides whether and when the rest is read as HTTP. It also stops after many chunks.
@@ -68,7 +73,7 @@ export class MessageReader {
 
   /** Tells it that the input has ended, which completes a response without a length. */
   end(): void {
-    if (this.#missingBytes === Infinity) this.#endMessage([], "tidy");
+    if (this.endsAtClose) this.#endMessage([], "tidy");
   }
 
   /** The events since the last call. */

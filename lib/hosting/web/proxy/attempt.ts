@@ -7,6 +7,7 @@ import type {
   ResponseListener,
   WorkerConnection,
 } from "./message_types.ts";
+import type { ResponseHold } from "./response_hold.ts";
 import { Upload } from "./upload.ts";
 import type { Dial, Upstream } from "./upstream.ts";
 import type { WorkerRequest } from "./worker_request.ts";
@@ -26,6 +27,8 @@ export class Attempt {
   wasSent = false;
   /** The response's head. It is held back until its body begins, or a timer sends it. */
   incoming: ResponseHead | undefined;
+  /** Set if that response waits for a standby. */
+  hold: ResponseHold | undefined;
   /** Where the response's body comes from: the worker, or a file that is served in its place. */
   source: BodySource | undefined;
   /** Passes on the request's body, and then the client's direction of a tunnel. */
@@ -135,6 +138,7 @@ export class Attempt {
   /** Ends it, and cancels whatever is still in progress. */
   close(): void {
     this.upstream.release();
+    this.hold?.cancel();
     this.#dial?.destroy();
     this.source?.destroy();
   }

@@ -4,6 +4,7 @@ import {
   FIRST_WORKER_MS,
   HOP_GRACE_MS,
   RESPONSE_MS,
+  STANDBY_WAIT_MS,
   TURN_READ_BYTES,
   WRITE_BYTES,
 } from "../limits.ts";
@@ -20,6 +21,7 @@ import {
   type RequestHead,
   responseHeaders,
   responseTrailers,
+  SAFE_METHODS,
 } from "./headers.ts";
 import { refusalOf, REFUSED_STREAM_HEADER } from "./hop.ts";
 import type { ListeningPort } from "./listening_port.ts";
@@ -35,7 +37,9 @@ import type { ProxyLimits } from "./proxy_limits.ts";
 import type { ProxyRoute } from "./proxy_route.ts";
 import { redirectOrChallenge } from "./redirects.ts";
 import { logProblem, recordRequest } from "./request_log.ts";
+import { ResponseHold } from "./response_hold.ts";
 import { ResponseWriter } from "./response_writer.ts";
+import type { StandbyWaits } from "./standby_waits.ts";
 import { awaitsRoute } from "./starting_sites.ts";
 import type { StaticSite } from "./static_site.ts";
 import { MALFORMED_BODY } from "./upload.ts";
@@ -49,6 +53,12 @@ const CONTINUE = /\b100-continue\b/i;
 const INVALID_RESPONSE = "The worker sent an invalid response";
 const STARTING: OwnAnswer = { status: 503, reason: "The program is starting" };
 const SLOW_BODY: OwnAnswer = { status: 408, reason: "The request body is too slow" };
+const UNCONFIRMED: OwnAnswer = {
+  status: 503,
+  reason: "The request was executed, but its changes may be lost",
+  cause: "the standby has not confirmed them",
+  isLogged: true,
+};
 
 /** What a request needs from its server. */
 export interface ExchangeContext {
@@ -57,6 +67,7 @@ export interface ExchangeContext {
   readonly isDrained: boolean;
   readonly ports: Iterable<ListeningPort>;
   readonly uploads: WaitingUploads;
+  readonly standbys: StandbyWaits;
 }
 
 /**
@@ -297,6 +308,8 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
     const attempt = this.#attempt as Attempt;
     const { upstream } = attempt;
     const { headers, status } = incoming;
+    // Only the worker's own member holds its response.
+    if (upstream.peer === undefined) attempt.hold = this.#holdFor(attempt, incoming);
     if (status === 101) return this.#openTunnel(attempt, incoming);
     if (upstream.peer && REFUSED_STREAM_HEADER in headers) return this.#refuse();
     const refusal = upstream.peer && refusalOf(incoming);
@@ -320,6 +333,7 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
   }
 
   onBody(bytes: Uint8Array): void {
+    if (this.#attempt?.hold?.keepsBody(bytes, this.#attempt.source)) return;
     if (this.#begin()) this.#writer.write(bytes, this.#attempt?.source);
   }
 
@@ -330,6 +344,9 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
   onEnd(trailers: string[]): void {
     // The worker's connection has returned to its pool or closed, so `#abandon` must not close it.
     (this.#attempt as Attempt).source = undefined;
+    this.#writer.forgetSource();
+    // While the end waits, the rest of an upload must not reach that connection either.
+    if (this.#attempt?.hold?.keepsEnd(trailers)) return this.#discardRequest();
     if (!this.#begin()) return;
     this.#abandon();
     this.#end(trailers.length > 0 ? responseTrailers(trailers) : undefined);
@@ -367,6 +384,33 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
     }
     this.#abandon();
     this.#writer.refuse();
+  }
+
+  // Waiting for a standby. The attempt stays in flight, so the drain of its worker waits too.
+
+  /** The application, if this request's response must wait for its standby. */
+  get #waitingApp(): string | undefined {
+    const app = this.#choice.route?.owner;
+    const mustWait = !SAFE_METHODS.has(this.request.method) && this.#context.standbys.has(app);
+    return mustWait ? app : undefined;
+  }
+
+  #holdFor(attempt: Attempt, incoming: ResponseHead): ResponseHold | undefined {
+    const app = this.#waitingApp;
+    if (app === undefined) return undefined;
+    return new ResponseHold(
+      incoming,
+      () => this.#context.standbys.confirm(app),
+      (isConfirmed) => isConfirmed ? this.#release(attempt) : this.#answer(UNCONFIRMED),
+    );
+  }
+
+  #release({ hold, source }: Attempt): void {
+    if (!this.#begin()) return;
+    const bytes = hold?.takeBody(source);
+    if (bytes !== undefined) this.#writer.write(bytes, source);
+    if (hold?.trailers !== undefined) this.onEnd(hold.trailers);
+    else if (this.#writer.status === 101) this.#joinTunnel();
   }
 
   // Files in the place of a worker's response: a static site's, or an *asset*: a static file of
@@ -414,9 +458,10 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
 
   // Writing the response.
 
-  /** Writes the response's head, unless that is done. Returns false if the head is invalid. */
+  /** Writes the response's head, unless that is done. Returns false if it waits or is invalid. */
   #begin(): boolean {
     if (this.#writer.status !== 0) return true;
+    if (this.#attempt?.hold?.keepsHead()) return false;
     const incoming = this.#attempt?.incoming as ResponseHead;
     try {
       this.#writeHead(incoming.status, incoming.reason, responseHeaders(incoming));
@@ -465,10 +510,14 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
 
   /** Ends the response, and discards the rest of the request. */
   #end(trailers?: string[]): void {
+    this.#discardRequest();
+    this.#writer.end(trailers);
+  }
+
+  #discardRequest(): void {
     this.request.body.discard();
     this.request.tunnel?.discard();
     this.#context.uploads.release(this);
-    this.#writer.end(trailers);
   }
 
   // Timeouts, and the end.
@@ -485,7 +534,7 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
     }
     if (this.#delaysHandover(now)) return this.cut();
     const attempt = this.#attempt;
-    if (attempt === undefined || this.#writer.status === 101) return;
+    if (attempt === undefined || this.#writer.status === 101 || attempt.hold?.isWaiting) return;
     if (attempt.incoming === undefined || this.#begin()) this.#sweepAttempt(attempt, now);
   }
 
@@ -499,7 +548,8 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
       if (!this.#isDuplex && ms > limits.bodyMs) this.#answer(SLOW_BODY);
     } else if (this.#writer.status === 0) {
       const timeoutMs = this.#choice.route?.options.responseTimeoutMs ?? RESPONSE_MS;
-      if (ms <= timeoutMs + (attempt.upstream.peer ? HOP_GRACE_MS : 0)) return;
+      const hopMs = HOP_GRACE_MS + (this.#waitingApp === undefined ? 0 : STANDBY_WAIT_MS);
+      if (ms <= timeoutMs + (attempt.upstream.peer ? hopMs : 0)) return;
       this.#answer({ status: 504, reason: "The worker did not respond in time", isLogged: true });
     }
   }

@@ -13,6 +13,8 @@ const HOST = /^([\w.-]*|\[[\da-f:.]+\])(?::\d{0,5})?$/i;
 const ABSOLUTE = /^https?:\/\/([^/?]+)\/?(.*)$/i;
 /** With other methods, a server may demand a length (RFC 9110, 8.6). */
 const BODILESS: ReadonlySet<string> = new Set(["GET", "HEAD", "DELETE", "OPTIONS", "TRACE"]);
+/** The methods that ask for no change (RFC 9110, 9.2.1). Their responses wait for no standby. */
+export const SAFE_METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS", "TRACE"]);
 /** The headers that the proxy reads, and that cannot be lists. The first of each counts. */
 const SINGLE: ReadonlySet<string> = new Set(["authorization", "content-type", "host"]);
 /** Latin-1's white space, where it cannot be a part of a UTF-8 character. */

@@ -27,6 +27,8 @@
  * | one try at one worker                           | `attempt.ts`             |
  * | the head that this worker gets                  | `worker_request.ts`      |
  * | the response, at the client's pace              | `response_writer.ts`     |
+ * | a response that waits for a standby             | `response_hold.ts`       |
+ * | asking the node about that standby              | `standby_waits.ts`       |
  * | what these need from either side                | `message_types.ts`       |
  * | a body that waits to be passed on               | `body_buffer.ts`         |
  * | passing a request's body to its worker          | `upload.ts`              |

@@ -2,7 +2,7 @@ import { createInterface } from "node:readline";
 import process from "node:process";
 import type { PeerUsers } from "../../../base/io/peer_users/mod.ts";
 import { EXCEPTION_LOG_MS, REPORT_MS } from "../limits.ts";
-import type { Command, Reply, Report } from "../messages.ts";
+import type { NodeLine, Reply, Report, StandbyQuery } from "../messages.ts";
 import type { FindUser } from "../peers/mod.ts";
 import { GarbageCollector } from "./garbage.ts";
 import { PROXY_LIMITS } from "./proxy_limits.ts";
@@ -15,19 +15,22 @@ export async function serveNode(): Promise<void> {
   signals.push(Deno.build.os === "windows" ? "SIGBREAK" : "SIGTERM");
   for (const signal of signals) Deno.addSignalListener(signal, () => {});
 
-  const server = new ProxyServer(PROXY_LIMITS, (message) => console.error(message), userFinder());
-  const replies: [number, Reply][] = [];
   const output = Deno.stdout.writable.getWriter();
+  const write = (message: Report | StandbyQuery) =>
+    output.write(new TextEncoder().encode(`${JSON.stringify(message)}\n`))
+      .catch(() => Deno.exit(0));
+  const warn = (message: string) => console.error(message);
+  const server = new ProxyServer(PROXY_LIMITS, warn, userFinder(), write);
+  const replies: [number, Reply][] = [];
   let isWriting = false;
-  // One write at a time: while the node is stalled, counters add up and requests are served.
+  // One report at a time: while the node is stalled, counters add up and requests are served.
   const report = () => {
     if (isWriting) return;
     isWriting = true;
-    const message: Report = { ...server.takeReport(), replies: replies.splice(0) };
-    output.write(new TextEncoder().encode(`${JSON.stringify(message)}\n`)).then(() => {
+    void write({ ...server.takeReport(), replies: replies.splice(0) }).then(() => {
       isWriting = false;
       if (replies.length > 0) report();
-    }, () => Deno.exit(0));
+    });
   };
   const garbage = new GarbageCollector();
   setInterval(() => {
@@ -38,7 +41,11 @@ export async function serveNode(): Promise<void> {
 
   using _ = surviveExceptions();
   for await (const line of createInterface({ input: process.stdin })) {
-    const [id, command]: [number, Command] = JSON.parse(line);
+    const [id, command]: NodeLine = JSON.parse(line);
+    if (typeof command === "boolean") {
+      server.standbys.settle(id, command);
+      continue;
+    }
     void server.execute(command).then((reply) => {
       replies.push([id, reply]);
       report();

@@ -33,6 +33,7 @@ import { readProxyHeader } from "./proxy_protocol.ts";
 import { ProxyRoute } from "./proxy_route.ts";
 import { RelayServer } from "./relay_server.ts";
 import { ReleaseFiles } from "./site_files.ts";
+import { type AskNode, StandbyWaits } from "./standby_waits.ts";
 import { awaitsCertificate } from "./starting_sites.ts";
 import { StaticSite } from "./static_site.ts";
 import { StoredFiles } from "./stored_files.ts";
@@ -55,6 +56,8 @@ export class ProxyServer implements ExchangeContext {
   readonly uploads: WaitingUploads;
   /** The other members' proxies. */
   readonly peers: PeerNetwork;
+  /** The responses that wait for standbys. */
+  readonly standbys: StandbyWaits;
   readonly #warn: (message: string) => void;
   readonly #forwarding: Forwarding;
   #facts: MemberFacts = {};
@@ -76,9 +79,15 @@ export class ProxyServer implements ExchangeContext {
   #queue: Promise<unknown> = Promise.resolve();
 
   /** Starts without routes. The owner calls `sweep` periodically. */
-  constructor(limits: ProxyLimits, warn: (message: string) => void, findUser?: FindUser) {
+  constructor(
+    limits: ProxyLimits,
+    warn: (message: string) => void,
+    findUser?: FindUser,
+    askNode?: AskNode,
+  ) {
+    this.standbys = new StandbyWaits(askNode);
     this.peers = new PeerNetwork(findUser);
-    this.#relays = new RelayServer(this.peers);
+    this.#relays = new RelayServer(this.peers, this.standbys);
     this.limits = limits;
     this.uploads = new WaitingUploads(limits.uploadsBytes);
     this.#capacity = limits.connections;
@@ -130,6 +139,7 @@ export class ProxyServer implements ExchangeContext {
       if (port.routes.length + port.connections.size === 0) this.#ports.delete(port);
     }
     this.#streams.sweep();
+    this.standbys.sweep(now);
     this.#forwarding.sweep(now);
     this.#relays.retry(now);
     this.peers.sweep(now);
@@ -179,6 +189,7 @@ export class ProxyServer implements ExchangeContext {
       this.#facts = command.facts;
       for (const port of this.#ports) port.facts = command.facts;
       this.#relays.moves = command.facts.moves ?? [];
+      this.standbys.apps = command.facts.awaitedStandbys ?? [];
       return { delayMs: this.#shutdownDelayMs() };
     }
     const { route, port } = this.#routes.get(command.route) ?? {};
@@ -400,6 +411,7 @@ export class ProxyServer implements ExchangeContext {
       isDrained: false,
       ports: this.#ports,
       uploads: this.uploads,
+      standbys: this.standbys,
     };
     this.#serveHttp1(port, client, context);
   }

@@ -4,6 +4,7 @@ import type { RelayFailures, RelayState } from "../relay_types.ts";
 import type { Move } from "../types.ts";
 import { PublicClients } from "./public_clients.ts";
 import { RelayPort } from "./relay_port.ts";
+import type { StandbyWaits } from "./standby_waits.ts";
 import { TcpInstances } from "./tcp_instances.ts";
 
 /** Relays TCP ports to programs. It keeps serving while the proxy stops, as programs need it. */
@@ -15,8 +16,8 @@ export class RelayServer {
   /** By address. */
   readonly #ports = new Map<string, RelayPort>();
 
-  constructor(peers: Peers) {
-    this.#instances = new TcpInstances(peers);
+  constructor(peers: Peers, standbys: StandbyWaits) {
+    this.#instances = new TcpInstances(peers, standbys);
     peers.onChange(() => this.retry());
   }
 

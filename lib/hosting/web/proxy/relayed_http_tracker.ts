@@ -1,13 +1,13 @@
 /**
  * Follows the HTTP/1 messages of a relayed connection (RFC 9112, section 6.3), so that a retiring
- * worker can be stopped between two requests. It holds no bytes back and refuses nothing: at the
- * first thing that it does not understand, or that two parsers may read differently, it stops
- * following, and changes nothing from then on.
+ * worker can be stopped between two requests, and a response can wait for a standby. It holds no
+ * bytes back and refuses nothing: at the first thing that it does not understand, or that two
+ * parsers may read differently, it stops following, and changes nothing from then on.
  */
 import { Buffer } from "node:buffer";
 import { type Http1Head, MessageReader } from "../http1/mod.ts";
 import { RELAY_HEAD_BYTES, RELAY_PIPELINED_HEADS } from "../limits.ts";
-import { hasUnclearFraming } from "./headers.ts";
+import { hasUnclearFraming, SAFE_METHODS } from "./headers.ts";
 
 const FINAL_HEAD = /^HTTP\/1\.[01] +[2-9].*(?:\r\n.+)*(?=\r\n\r\n)/;
 /** Matches `Connection` and `Keep-Alive` headers, with any folded continuation lines. */
@@ -15,14 +15,19 @@ const CONNECTION_HEADERS = /\r\n(connection|keep-alive)[ \t]*:(.*(?:\r\n[ \t].*)
 
 /** The requests and responses of one connection. */
 export class RelayedHttpTracker {
+  /** Whether the last bytes from the server may begin or complete a response to an unsafe method. */
+  mayAcknowledge = false;
   /** `undefined` once the tracker has given up on this connection. */
   #readers: { readonly requests: MessageReader; readonly responses: MessageReader } | undefined = {
     requests: new MessageReader("REQUEST", RELAY_HEAD_BYTES),
     responses: new MessageReader("RESPONSE", RELAY_HEAD_BYTES),
   };
-  /** The requests so far, and those of them whose final response has begun. */
+  /** The requests so far, and those of them whose final response has begun, and has ended. */
   #requested = 0;
   #answered = 0;
+  #completed = 0;
+  /** The requests up to the last one with an unsafe method. */
+  #untilUnsafe = 0;
   /** Which of the unanswered requests are HEAD requests, counted from 0. */
   readonly #headRequests = new Set<number>();
 
@@ -30,6 +35,11 @@ export class RelayedHttpTracker {
   get state(): "idle" | "busy" | "unknown" {
     if (this.#requested === 0 || this.#readers === undefined) return "unknown";
     return this.#isBetweenMessages && this.#answered === this.#requested ? "idle" : "busy";
+  }
+
+  /** If the tracker gives up during such a response, this stays true. */
+  get awaitsUnsafeResponse(): boolean {
+    return this.#completed < this.#untilUnsafe;
   }
 
   get #isBetweenMessages(): boolean {
@@ -49,7 +59,13 @@ export class RelayedHttpTracker {
     // A server that speaks first does not speak HTTP.
     if (this.#requested === 0) this.#readers = undefined;
     const beginsLastResponse = this.#isBetweenMessages && this.#answered === this.#requested - 1;
+    const wasAwaited = this.awaitsUnsafeResponse;
+    const edgesBefore = this.#answered + this.#completed;
     this.#follow("responses", bytes);
+    const reader = this.#readers?.responses;
+    const mayBeEdge = reader === undefined || reader.stage === "head" || reader.endsAtClose;
+    const hasEdge = this.#answered + this.#completed > edgesBefore;
+    this.mayAcknowledge = wasAwaited && (hasEdge || mayBeEdge);
     const mayChange = shouldClose && beginsLastResponse && this.#readers !== undefined;
     return mayChange ? withClose(bufferOf(bytes)) : bytes;
   }
@@ -64,8 +80,9 @@ export class RelayedHttpTracker {
       for (const event of reader.takeEvents()) {
         if (event.type === "body") continue;
         if (event.type === "error" || event.tidiness === "ambiguous") this.#readers = undefined;
-        else if (event.type === "end") continue;
-        else if (direction === "requests") this.#countRequest(event);
+        else if (event.type === "end") {
+          if (direction === "responses") this.#completed = this.#answered;
+        } else if (direction === "requests") this.#countRequest(event);
         else this.#countResponse(event);
       }
     }
@@ -76,6 +93,7 @@ export class RelayedHttpTracker {
     this.#requested++;
     const isUnclear = version[0] !== "1" || hasUnclearFraming(method);
     if (isUnclear || this.#headRequests.size > RELAY_PIPELINED_HEADS) this.#readers = undefined;
+    else if (!SAFE_METHODS.has(method)) this.#untilUnsafe = this.#requested;
   }
 
   #countResponse({ status }: Http1Head): void {

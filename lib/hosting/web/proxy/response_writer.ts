@@ -134,9 +134,13 @@ export class ResponseWriter {
     return now - (since ?? now);
   }
 
-  end(trailers?: string[]): void {
-    // The worker's connection is back in its pool, so resuming it could affect another request.
+  /** The worker's connection is back in its pool, so resuming it could affect another request. */
+  forgetSource(): void {
     this.#pausedSource = undefined;
+  }
+
+  end(trailers?: string[]): void {
+    this.forgetSource();
     this.#endedAt = performance.now();
     this.#output.end(trailers);
   }

@@ -12,6 +12,7 @@ import { FramedStream } from "./framed_stream.ts";
 import { type Claim, PrimaryRoutes } from "./primary_routes.ts";
 import type { PublicClients } from "./public_clients.ts";
 import { LocalEnd, type RelayEnd, splice } from "./splice.ts";
+import type { StandbyWaits } from "./standby_waits.ts";
 import { WorkerConnections } from "./worker_connections.ts";
 
 /**
@@ -26,7 +27,7 @@ export class TcpInstances implements StreamService {
   workers: readonly TcpWorker[] = [];
   /** The programs that are being replaced on this member. */
   expected: readonly string[] = [];
-  readonly connections: WorkerConnections = new WorkerConnections();
+  readonly connections: WorkerConnections;
   /** When the node last confirmed `workers`, by `performance.now()`. */
   confirmedAt = 0;
   readonly primaries: PrimaryRoutes = new PrimaryRoutes((program) => this.#claimsOf(program));
@@ -34,7 +35,8 @@ export class TcpInstances implements StreamService {
   /** How many connections other members have open through this one, by program. */
   readonly #incoming = new Map<string, number>();
 
-  constructor(peers: Peers) {
+  constructor(peers: Peers, standbys: StandbyWaits) {
+    this.connections = new WorkerConnections(standbys);
     this.#peers = peers;
     peers.serve("tcp", this);
   }

@@ -3,6 +3,7 @@ import { RELAY_QUIET_MS, RELAY_SESSION_MS } from "../limits.ts";
 import type { TcpWorker } from "../relay_types.ts";
 import { RelayedHttpTracker } from "./relayed_http_tracker.ts";
 import type { RelayEnd } from "./splice.ts";
+import type { StandbyWaits } from "./standby_waits.ts";
 
 /** A wait for the connections that a worker had when it stopped getting new ones. */
 interface Drain {
@@ -15,10 +16,16 @@ interface Drain {
 export class WorkerConnections {
   readonly #ends = new Set<WorkerEnd>();
   readonly #drains = new Set<Drain>();
+  readonly #standbys: StandbyWaits;
+
+  constructor(standbys: StandbyWaits) {
+    this.#standbys = standbys;
+  }
 
   /** Watches a new connection until it is closed. Use the result in its place. */
   watch(worker: TcpWorker, end: RelayEnd): RelayEnd {
-    const watched: WorkerEnd = new WorkerEnd(worker, end, () => this.#ends.delete(watched));
+    const onClose = () => this.#ends.delete(watched);
+    const watched: WorkerEnd = new WorkerEnd(worker, end, this.#standbys, onClose);
     this.#ends.add(watched);
     return watched;
   }
@@ -55,6 +62,7 @@ class WorkerEnd implements RelayEnd {
   readonly worker: TcpWorker;
   isDraining = false;
   readonly #end: RelayEnd;
+  readonly #standbys: StandbyWaits;
   readonly #onClose: () => void;
   readonly #http = new RelayedHttpTracker();
   /** `Infinity` while the client waits for an answer, or has yet to take the last bytes of one. */
@@ -64,9 +72,10 @@ class WorkerEnd implements RelayEnd {
   #isSession = false;
   #isOver = false;
 
-  constructor(worker: TcpWorker, end: RelayEnd, onClose: () => void) {
+  constructor(worker: TcpWorker, end: RelayEnd, standbys: StandbyWaits, onClose: () => void) {
     this.worker = worker;
     this.#end = end;
+    this.#standbys = standbys;
     this.#onClose = onClose;
   }
 
@@ -96,13 +105,23 @@ class WorkerEnd implements RelayEnd {
       throw error;
     });
     if (bytes === null) {
+      if (this.#http.awaitsUnsafeResponse) await this.#awaitStandby();
       this.#isOver = true;
       return null;
     }
     this.#quietSince = Infinity;
     this.#hasClientSpokenLast = false;
     this.#hasAnswered = true;
-    return this.#http.fromServer(bytes, this.isDraining);
+    const passed = this.#http.fromServer(bytes, this.isDraining);
+    if (this.#http.mayAcknowledge) await this.#awaitStandby();
+    return passed;
+  }
+
+  /** Throws, which closes the connection, if the client must not get what the worker has sent. */
+  async #awaitStandby(): Promise<void> {
+    const [app] = this.worker.program.split("/");
+    if (!this.#standbys.has(app) || await this.#standbys.confirm(app)) return;
+    throw new Error("The standby has not confirmed the response");
   }
 
   write(bytes: Uint8Array): Promise<void> {

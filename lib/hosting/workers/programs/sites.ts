@@ -92,7 +92,10 @@ export class Sites {
     );
     const prefixedSites = [...this.#prefixes.values(), prefixesOf(reserved)].flat();
     const startingSites = reserved.flatMap(startingSitesOf);
-    void this.#web.describe({ secureSites, prefixedSites, startingSites });
+    // Programs may outlast their release, so this is no option of their routes.
+    const awaitedStandbys = [...this.#sites.values()]
+      .flatMap((sites) => sites.find((site) => site.awaitedStandby)?.awaitedStandby ?? []);
+    void this.#web.describe({ secureSites, prefixedSites, startingSites, awaitedStandbys });
   }
 
   /** The open routes of the forwarders, by program. */
