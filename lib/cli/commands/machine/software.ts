@@ -18,6 +18,12 @@ const OPTIONAL_TOOLS: Readonly<Record<string, string>> = {
   nftables: 'the ports of workers, Compose files and applications with "names"',
 };
 
+/** The steps that raise limits of the kernel, and what happens without each. */
+const KERNEL_LIMITS: Readonly<Record<string, string>> = {
+  pipes: "with several images, large transfers may be slower",
+  inotify: "the standby of a volume with many directories or changes may be slower",
+};
+
 /** What a host is to get. */
 export interface Software {
   readonly host: Host;
@@ -94,7 +100,7 @@ export async function installSoftware(
     await session.step(host, "enable", enabled);
   }
   await installOptionalTools(session, host);
-  await raisePipeQuota(session, host);
+  await raiseKernelLimits(session, host);
   await warnOfOldPasta(session, host);
   if (needsBuild) await uploadBuild(session, software);
 }
@@ -209,10 +215,12 @@ async function warnOfOldPasta(session: Session, host: Host): Promise<void> {
   );
 }
 
-/** A host that is itself a container may not, and works without it. */
-async function raisePipeQuota(session: Session, host: Host): Promise<void> {
-  await session.step(host, "pipes").catch((error) => {
-    if (!(error instanceof ClusterError) || error.code !== "FAILED") throw error;
-    session.warn(`${error.message}: with several images, large transfers may be slower`);
-  });
+/** A host that is itself a container may not, and works without them. */
+async function raiseKernelLimits(session: Session, host: Host): Promise<void> {
+  for (const [step, consequence] of Object.entries(KERNEL_LIMITS)) {
+    await session.step(host, step).catch((error) => {
+      if (!(error instanceof ClusterError) || error.code !== "FAILED") throw error;
+      session.warn(`${error.message}: ${consequence}`);
+    });
+  }
 }

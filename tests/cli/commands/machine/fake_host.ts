@@ -36,7 +36,7 @@ const PROGRAMS: Readonly<Record<string, string>> = {
   chown: "",
   id: "echo 999",
   setpriv: 'echo "$*" >>/run/setpriv; [ "$4" = -- ] && shift 4 && exec "$@"',
-  sysctl: 'if [ "$1" = -n ]; then cat /run/sysctl; else echo "${2#*=}" >/run/sysctl; fi',
+  sysctl: 'if [ "$1" = -n ]; then cat "/run/$2"; else echo "${2#*=}" >"/run/${2%=*}"; fi',
   dpkg: "",
   "apt-get": "exit 100",
   journalctl: "",

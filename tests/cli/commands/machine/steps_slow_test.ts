@@ -46,13 +46,37 @@ test("a reboot's mark outlasts the boot, which changes the host's ID and owner",
 });
 
 test("the quota of pipes is raised only from the kernel's default", async (host) => {
-  host.write("/run/sysctl", "0");
+  host.write("/run/fs.pipe-user-pages-soft", "0");
   assertEquals((await host.step("pipes"))("ended"), [""]);
-  assertEquals(host.read("/run/sysctl"), "0");
-  host.write("/run/sysctl", "16384");
+  assertEquals(host.read("/run/fs.pipe-user-pages-soft"), "0");
+  host.write("/run/fs.pipe-user-pages-soft", "16384");
   await host.step("pipes");
-  assertEquals(host.read("/run/sysctl"), "1048576");
+  assertEquals(host.read("/run/fs.pipe-user-pages-soft"), "1048576");
   assertEquals(host.read("/etc/sysctl.d/30-muster.conf"), "fs.pipe-user-pages-soft = 1048576");
+});
+
+test("inotify's limits are raised but never lowered, and a removal restores them", async (host) => {
+  const file = "/etc/sysctl.d/30-muster-inotify.conf";
+  const limits = ["max_user_watches", "max_queued_events", "max_user_instances"]
+    .map((name) => `/run/fs.inotify.${name}`);
+  const values = () => limits.map((path) => host.read(path));
+  for (const [at, value] of ["8192", "16384", "4096"].entries()) host.write(limits[at]!, value);
+
+  const sysctl = host.read("/usr/local/sbin/sysctl");
+  host.write("/usr/local/sbin/sysctl", '#!/bin/sh\n[ "$1" = -w ] || cat "/run/$2"');
+  assertEquals((await host.step("inotify"))("error"), ["cannot raise fs.inotify.max_user_watches"]);
+  assert(!existsSync(host.root + file));
+  host.write("/usr/local/sbin/sysctl", sysctl);
+
+  for (let run = 0; run < 2; run++) assertEquals((await host.step("inotify"))("ended"), [""]);
+  assertEquals(values(), ["1048576", "262144", "4096"]);
+  assertEquals(host.read(file).split("\n").filter((line) => !line.startsWith("#")), [
+    "fs.inotify.max_user_watches = 1048576",
+    "fs.inotify.max_queued_events = 262144",
+  ]);
+  host.write(limits[1]!, "999999");
+  assertEquals((await host.step("disable"))("ended"), [""]);
+  assertEquals([values(), existsSync(host.root + file)], [["8192", "999999", "4096"], false]);
 });
 
 test("needrestart is told to leave the node alone, unless the operator has edited that", async (host) => {

@@ -136,6 +136,31 @@ step_pipes() {
   echo 'fs.pipe-user-pages-soft = 1048576' | write 644 "$file"
 }
 
+# A standby watches every directory of its volumes, and lists them all after the queue overflows.
+# The file has only the limits that had to be raised, and their earlier values in comments.
+INOTIFY=/etc/sysctl.d/30-muster-inotify.conf
+step_inotify() {
+  for limit in max_user_watches=1048576 max_queued_events=262144 max_user_instances=1024; do
+    key=fs.inotify.${limit%=*} wanted=${limit#*=}
+    old=$(sysctl -n "$key" 2>/dev/null) && [ "$old" -lt "$wanted" ] || continue
+    # Some versions of sysctl ignore a read-only file.
+    quietly sysctl -w "$key=$wanted" && [ "$(sysctl -n "$key")" = "$wanted" ] ||
+      fail "cannot raise $key"
+    others=$(grep -Fv "$key" "$INOTIFY" 2>/dev/null || true)
+    printf '%s\n' ${others:+"$others"} "# $key was $old" "$key = $wanted" | write 644 "$INOTIFY"
+  done
+}
+
+# A limit that somebody has changed since stays as it is.
+restore_inotify() {
+  [ -e "$INOTIFY" ] || return 0
+  sed -n 's/^# \(fs\.inotify\.[a-z_]*\) was /\1 /p' "$INOTIFY" | while read -r key old; do
+    grep -Fqx "$key = $(sysctl -n "$key")" "$INOTIFY" || continue
+    quietly sysctl -w "$key=$old" || true
+  done
+  rm -f "$INOTIFY"
+}
+
 # After a library update, Ubuntu's needrestart would restart the node without a drain. It may be
 # installed later, so the file is written without it too.
 step_needrestart() {
