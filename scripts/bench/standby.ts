@@ -3,6 +3,8 @@
  * same files. `docs/reference/benchmarks.md` has the method. As a script, it prints JSON:
  *
  *     deno run -A scripts/bench/standby.ts [SAMPLES] [FILES]
+ *     deno run -A scripts/bench/standby.ts wait [SAMPLES] [FILES] [REQUESTS]
+ *     deno run -A scripts/bench/standby.ts million [FILES] [IDLE_SECONDS]
  *
  * @module
  */
@@ -13,19 +15,22 @@ import { outputOf } from "../../tests/support/output_of.ts";
 import { typeOn, until, untilHealthy } from "../../tests/prove/support/host_nodes.ts";
 import { NetworkLab } from "../../tests/prove/support/network_lab.ts";
 import { programPath } from "./peers.ts";
-import { requestStamp, StandbySite, Writer } from "./standby_site.ts";
+import { measureScale, scaleTable } from "./standby_scale.ts";
+import { measureClusterCpu, requestStamp, StandbySite, Writer } from "./standby_site.ts";
+import { measureWaits, waitTable } from "./standby_waits.ts";
 import { median, medianSample } from "./statistics.ts";
 import { layOut, whole } from "./table.ts";
 
 const FILES = 20_000;
+const FILE_BYTES = 50_000;
+/** Rows of 1 kB in the database for each file, which makes it a tenth of their size. */
+const ROWS_PER_FILE = 5;
 /** The most samples of each kind: a failover and the next full copy take a minute. */
 const SAMPLES = 3;
 /** A request that takes longer has gone to the dead host. */
 const PROBE_MS = 1_000;
 /** The time that a drain's client writes before it. */
 const WARM_UP_MS = 2_000;
-/** The unit of CPU time in `/proc`. */
-const TICK_MS = 10;
 
 /** The samples of each measurement. */
 export interface StandbyReport {
@@ -70,9 +75,13 @@ export function standbyTable(report: StandbyReport | null): string {
   ]);
 }
 
-async function measure(samples: number, files: number): Promise<StandbyReport> {
+async function measure(samples = SAMPLES, files = FILES): Promise<StandbyReport> {
   const lab = await NetworkLab.enter();
-  await using site = new StandbySite(lab, files);
+  await using site = new StandbySite(lab, {
+    files,
+    fileBytes: FILE_BYTES,
+    rows: files * ROWS_PER_FILE,
+  });
   const repeat = async <Sample>(take: () => Promise<Sample>): Promise<Sample[]> => {
     const taken: Sample[] = [];
     while (taken.length < samples) {
@@ -85,7 +94,7 @@ async function measure(samples: number, files: number): Promise<StandbyReport> {
     await site.start();
     await rsync(site);
     await outputOf(["sync", "-f", "."], site.directory);
-    const baselinePercent = median(await repeat(measureClusterCpu));
+    const baselinePercent = median(await repeat(() => measureClusterCpu(ROUND_INTERVAL_MS)));
     await site.deploy({ standby: true });
     await site.awaitRound(0);
     // The second round still compares the files that had changed just before the first.
@@ -104,7 +113,7 @@ async function measure(samples: number, files: number): Promise<StandbyReport> {
 }
 
 async function measureIdleRound(site: StandbySite): Promise<StandbyReport["idle"][number]> {
-  const clusterPercent = await measureClusterCpu();
+  const clusterPercent = await measureClusterCpu(ROUND_INTERVAL_MS);
   const { cpuMs } = await rsync(site);
   return { clusterPercent, rsyncPercent: 100 * cpuMs / ROUND_INTERVAL_MS };
 }
@@ -165,33 +174,13 @@ async function rsync(
   return { elapsedMs: elapsed * 1_000, cpuMs: (user + system) * 1_000 };
 }
 
-/** The percentage of one core that all hosts together use during one interval between rounds. */
-async function measureClusterCpu(): Promise<number> {
-  const before = clusterCpuMs();
-  await delay(ROUND_INTERVAL_MS);
-  return 100 * (clusterCpuMs() - before) / ROUND_INTERVAL_MS;
-}
-
-/** The CPU time of all other processes in the lab, including their children that have exited. */
-function clusterCpuMs(): number {
-  let ticks = 0;
-  for (const { name } of Deno.readDirSync("/proc")) {
-    if (!/^\d+$/.test(name) || Number(name) === Deno.pid) continue;
-    try {
-      const stat = Deno.readTextFileSync(`/proc/${name}/stat`);
-      // These fields are utime, stime, cutime and cstime. The name before them may contain spaces.
-      const times = stat.slice(stat.lastIndexOf(")") + 2).split(" ").slice(11, 15);
-      for (const time of times) ticks += Number(time);
-    } catch {
-      // The process has just exited.
-    }
-  }
-  return ticks * TICK_MS;
-}
-
 if (import.meta.main) {
-  const [samples = SAMPLES, files = FILES] = Deno.args.map(Number);
-  const report = await measure(samples, files);
-  console.error(standbyTable(report));
-  console.log(JSON.stringify(report));
+  const [scenario, ...rest] = Deno.args;
+  const print = <Report>(report: Report, table: (report: Report) => string) => {
+    console.error(table(report));
+    console.log(JSON.stringify(report));
+  };
+  if (scenario === "wait") print(await measureWaits(...rest.map(Number)), waitTable);
+  else if (scenario === "million") print(await measureScale(...rest.map(Number)), scaleTable);
+  else print(await measure(...Deno.args.map(Number)), standbyTable);
 }

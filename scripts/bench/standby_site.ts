@@ -7,7 +7,11 @@ import { randomBytes } from "node:crypto";
 import { dirname } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "@std/assert";
-import { APPS_SERVICE, type VolumeList } from "../../lib/hosting/apps/protocol/mod.ts";
+import {
+  APPS_SERVICE,
+  type VolumeList,
+  type VolumeView,
+} from "../../lib/hosting/apps/protocol/mod.ts";
 import { type ClusterClient, connect } from "../../lib/mod.ts";
 import { installedMain } from "../package/installed.ts";
 import { HostNodes, typeOn, WAIT_MS } from "../../tests/prove/support/host_nodes.ts";
@@ -15,12 +19,15 @@ import { IsolatedHost } from "../../tests/prove/support/isolated_host.ts";
 import { MEMBER_HOSTS, type NetworkLab } from "../../tests/prove/support/network_lab.ts";
 
 const PORT = 7000;
-const FILE_BYTES = 50_000;
 const FILES_PER_DIRECTORY = 200;
-/** Rows of 1 kB in the database for each file, which makes it a tenth of their size. */
-const ROWS_PER_FILE = 5;
 const WRITE_INTERVAL_MS = 10;
-const POLL_MS = 250;
+/** The pause between two looks at the standby. */
+export const POLL_MS = 250;
+/** The unit of CPU time in `/proc`. */
+const TICK_MS = 10;
+
+/** What the volume has at first. The database's rows have 1 kB. */
+export type Contents = Readonly<Record<"files" | "fileBytes" | "rows", number>>;
 
 /** A round that has just reached a ready standby. */
 export interface SeenRound {
@@ -39,39 +46,39 @@ export class StandbySite implements AsyncDisposable {
   /** The volume's files, until they first move. */
   readonly volume = `${this.directory}/ada/muster/volumes/bench/files/data`;
   readonly laptop: IsolatedHost;
-  readonly #hosts: readonly [IsolatedHost, IsolatedHost, IsolatedHost];
-  readonly #files: number;
+  readonly hosts: readonly [IsolatedHost, IsolatedHost, IsolatedHost];
+  readonly #contents: Contents;
   #client: ClusterClient | undefined;
 
-  constructor(lab: NetworkLab, files: number) {
+  constructor(lab: NetworkLab, contents: Contents) {
     const host = (name: string, at: 0 | 1 | 2) =>
       new IsolatedHost(lab, this.directory, name, MEMBER_HOSTS[at]);
-    this.#hosts = [host("ada", 0), host("grace", 1), host("alan", 2)];
+    this.hosts = [host("ada", 0), host("grace", 1), host("alan", 2)];
     this.laptop = host("laptop", 0);
-    this.#files = files;
+    this.#contents = contents;
   }
 
   /** Starts the cluster and the application, without a standby, and fills the volume. */
   async start(): Promise<void> {
-    for (const host of [this.laptop, ...this.#hosts]) host.install(await installedMain());
+    for (const host of [this.laptop, ...this.hosts]) host.install(await installedMain());
     const isolating = (command: string) =>
       IsolatedHost.unprivileged(
         `${command} --isolate --isolate-path '${dirname(Deno.execPath())}'`,
       );
-    await this.nodes.found(this.laptop, this.#hosts, isolating);
+    await this.nodes.found(this.laptop, this.hosts, isolating);
     const token = Deno.readTextFileSync(`${this.laptop.disk}/home/admin.token`).trim();
     this.#client = await connect({ clusterip: [...MEMBER_HOSTS], token });
     await this.deploy({}, "--volume-on ada");
-    for (let file = 0; file < this.#files; file++) {
+    for (let file = 0; file < this.#contents.files; file++) {
       const directory = `${this.volume}/${Math.floor(file / FILES_PER_DIRECTORY)}`;
       Deno.mkdirSync(directory, { recursive: true });
-      await Deno.writeFile(`${directory}/${file}`, randomBytes(FILE_BYTES));
+      await Deno.writeFile(`${directory}/${file}`, randomBytes(this.#contents.fileBytes));
     }
   }
 
   /** Deploys the application with further fields. */
   async deploy(fields: object, flags = ""): Promise<void> {
-    const command = [Deno.execPath(), "run", "-A", "server.mjs", `${this.#files * ROWS_PER_FILE}`];
+    const command = [Deno.execPath(), "run", "-A", "server.mjs", `${this.#contents.rows}`];
     const programs = { web: { command, http: { port: PORT, forward: true } } };
     const file = { name: "bench", programs, volumes: { files: { path: "storage" } }, ...fields };
     this.laptop.write("app", {
@@ -81,19 +88,26 @@ export class StandbySite implements AsyncDisposable {
     await typeOn(this.laptop, `muster deploy app ${flags}`);
   }
 
+  /** The master's view of the volume. */
+  async volumeView(): Promise<VolumeView | undefined> {
+    return (await this.#client?.call<VolumeList>(APPS_SERVICE, { op: "volumes" }))?.volumes[0];
+  }
+
   /** Waits until the standby is ready, with files from after `since` on `performance.now()`. */
-  async awaitRound(since: number = performance.now()): Promise<SeenRound> {
+  async awaitRound(
+    since: number = performance.now(),
+    waitMs: number = WAIT_MS,
+  ): Promise<SeenRound> {
     let oldestMs = 0;
-    for (const giveUpAt = performance.now() + WAIT_MS;; await delay(POLL_MS)) {
+    for (const giveUpAt = performance.now() + waitMs;; await delay(POLL_MS)) {
       const elapsedMs = performance.now() - since;
-      const list = await this.#client?.call<VolumeList>(APPS_SERVICE, { op: "volumes" });
-      const { standby, copies = [] } = list?.volumes[0] ?? {};
+      const { standby, copies = [] } = await this.volumeView() ?? {};
       assert(performance.now() < giveUpAt, `No round has arrived: ${JSON.stringify(standby)}`);
       if (standby?.state !== "ready" || standby.ageMs === null) continue;
       oldestMs = Math.max(oldestMs, standby.ageMs);
       const current = copies.find(({ state }) => state === "current");
-      const holder = this.#hosts.find(({ name }) => name === current?.member.name);
-      const third = this.#hosts.find((each) =>
+      const holder = this.hosts.find(({ name }) => name === current?.member.name);
+      const third = this.hosts.find((each) =>
         each !== holder && each.name !== standby.member?.name
       );
       if (holder && third && standby.ageMs < elapsedMs) {
@@ -147,12 +161,37 @@ export class Writer implements AsyncDisposable {
 export async function requestStamp(
   { address }: IsolatedHost,
   init: RequestInit,
+  path = "/",
 ): Promise<number | undefined> {
   try {
-    const response = await fetch(`http://${address}:${PORT}/`, init);
+    const response = await fetch(`http://${address}:${PORT}${path}`, init);
     const text = await response.text();
     return response.ok ? Number(text) : undefined;
   } catch {
     return undefined;
   }
+}
+
+/** The percentage of one core that all hosts together use during this time. */
+export async function measureClusterCpu(ms: number): Promise<number> {
+  const before = clusterCpuMs();
+  await delay(ms);
+  return 100 * (clusterCpuMs() - before) / ms;
+}
+
+/** The CPU time of all other processes in the lab, including their children that have exited. */
+function clusterCpuMs(): number {
+  let ticks = 0;
+  for (const { name } of Deno.readDirSync("/proc")) {
+    if (!/^\d+$/.test(name) || Number(name) === Deno.pid) continue;
+    try {
+      const stat = Deno.readTextFileSync(`/proc/${name}/stat`);
+      // These fields are utime, stime, cutime and cstime. The name before them may contain spaces.
+      const times = stat.slice(stat.lastIndexOf(")") + 2).split(" ").slice(11, 15);
+      for (const time of times) ticks += Number(time);
+    } catch {
+      // The process has just exited.
+    }
+  }
+  return ticks * TICK_MS;
 }
