@@ -52,6 +52,14 @@ export class Host {
     this.token = await this.#namespace?.run(`cat ${path}`) ?? Deno.readTextFileSync(path).trim();
   }
 
+  /** Starts another member that may vote, with its data in `folder/NAME`. */
+  async addVoter(name: string, ...flags: string[]): Promise<void> {
+    const [token = ""] = /muster-1-\S+/.exec(await this.muster("token create --voter")) ?? [];
+    this.cluster.prefixes.set(name, this.cluster.prefixes.get("ada")!);
+    const place = ["--host", "127.0.0.1", "--data", `${this.folder}/${name}`];
+    await this.cluster.start(name, this.node, "--deploys", "--token", token, ...place, ...flags);
+  }
+
   get #access(): string[] {
     return ["--clusterip", this.node.address, "--token", this.token];
   }

@@ -34,6 +34,7 @@ export async function proveGuide(fleet: Fleet): Promise<void> {
   async function deploy(): Promise<void> {
     saveBlock("compose.yaml");
     saveBlock("production.yaml");
+    await run("echo '  db: { replicated: false }' >> production.yaml");
     await run(`muster ${certsSetup}`);
     await runBlock();
     await visitor.check(servers);
@@ -58,7 +59,7 @@ export async function proveGuide(fleet: Fleet): Promise<void> {
   }
 
   async function replicateDatabase(): Promise<void> {
-    saveBlock("production.yaml");
+    await run("sed -i /replicated/d production.yaml");
     const advice = await laptop.refused(`cd /srv/shop; ${DEPLOY}`);
     const install = /muster machine (upgrade --install [\w,-]+)/.exec(advice)?.[1];
     assert(install, advice);

@@ -29,6 +29,7 @@ const SERVER = "pg-shop-db";
 const DEPLOY = "muster deploy compose.yaml -f production.yaml";
 const SQL = `muster postgres shell ${SERVER} content -- -Atc`;
 const UPLOADS = "shop-app";
+const WITH_STANDBY = [UPLOADS, "shop-redis"];
 
 /** Proves that the README's path works, and that it ends with a site that loses no row. */
 export async function proveOneServer(fleet: Fleet): Promise<void> {
@@ -45,7 +46,7 @@ export async function proveOneServer(fleet: Fleet): Promise<void> {
 
   await startOnOneServer();
   await growToThree();
-  await followAdvice();
+  await checkProtection();
   for (const server of servers) await cutPower(server);
   await undoDelete();
   await restoreProject();
@@ -76,12 +77,12 @@ export async function proveOneServer(fleet: Fleet): Promise<void> {
     lab.passed(`2 commands move the data. The plan: it ${estimate}. ${pauseSince(startedAt)}`);
   }
 
-  /** The README's file has no Redis, whose image has a volume. */
-  async function followAdvice(): Promise<void> {
-    assertMatch(await run(`${DEPLOY} --dry-run 2>&1`), /redis: \{ephemeral: \[\/data\]\}/);
-    await run(`echo '  redis: { ephemeral: [/data] }' >> production.yaml`);
-    await run(`${DEPLOY} --allow-empty redis`);
-    await awaitRounds(laptop, [UPLOADS]);
+  /** The README's file names no Redis, whose image has a volume. */
+  async function checkProtection(): Promise<void> {
+    const plan = await run(`${DEPLOY} --dry-run 2>&1`);
+    assertMatch(plan, /^app: Responses wait for a standby/m);
+    assertMatch(plan, /^redis: An asynchronous standby/m);
+    await awaitRounds(laptop, WITH_STANDBY);
     // A scheduled backup may have met a deploy, and then says so until the next one.
     await laptop.backUp();
     await awaitNoProblem(laptop);
@@ -91,7 +92,7 @@ export async function proveOneServer(fleet: Fleet): Promise<void> {
   async function cutPower(lost: Machine): Promise<void> {
     const primary = await settledPrimary(laptop, servers, SERVER);
     const listedAt = performance.now();
-    const safeUntil = listedAt - roundAgeMs(await awaitRounds(laptop, [UPLOADS]), UPLOADS);
+    const safeUntil = listedAt - roundAgeMs(await awaitRounds(laptop, WITH_STANDBY), UPLOADS);
     editors.servers = servers.filter((each) => each !== lost);
     const heal = lab.network.cut(lost.address);
     const cutAt = performance.now();

@@ -5,19 +5,19 @@
 import { APPEND_ONLY_STEPS } from "../../../hosting/apps/protocol/mod.ts";
 import { objectOf } from "../model/mod.ts";
 import type { Draft } from "./drafts.ts";
-import type { Group } from "./groups.ts";
+import { type Group, standbyOf } from "./groups.ts";
 import { type AppendOnlyStart, turnsOnAppendOnly } from "./redis.ts";
 import type { Stack } from "./stack.ts";
 import { fieldOf } from "./values.ts";
 
 /** How a service starts in its group, if it gets an append-only file there. */
 export function appendOnlyIn({ snapshots }: Draft, group: Group): AppendOnlyStart | undefined {
-  return hasStandby(group) ? snapshots?.appendOnly : undefined;
+  return standbyOf(group) ? snapshots?.appendOnly : undefined;
 }
 
 /** Notes a running server that gains an append-only file, and one that needs but cannot get it. */
 export function noteSaving({ service, snapshots }: Draft, group: Group, stack: Stack): void {
-  if (snapshots === undefined || snapshots.isChosen || !hasStandby(group)) return;
+  if (snapshots === undefined || snapshots.isChosen || !standbyOf(group)) return;
   if (snapshots.appendOnly !== undefined) {
     const programs = objectOf(fieldOf(stack.liveFiles ?? {}, group.name)?.["programs"]);
     const live = fieldOf(programs, service.name);
@@ -31,8 +31,4 @@ export function noteSaving({ service, snapshots }: Draft, group: Group, stack: S
       `command. If it has data, first ${APPEND_ONLY_STEPS}, or it starts empty`;
   const loss = "so a failover loses every write since its last save";
   service.report("note", "volumes", `it keeps its data in memory, ${loss}: ${remedy}`);
-}
-
-function hasStandby({ drafts }: Group): boolean {
-  return drafts.some(({ service }) => service.options.applicationFields.standby);
 }

@@ -116,6 +116,8 @@ export interface ConvertedService {
   readonly addresses: readonly ServiceAddress[];
   /** The volumes that it mounts. */
   readonly volumes: readonly ServiceVolume[];
+  /** What has a second copy of their data. */
+  readonly protection: Protection;
   /** The services that must be running for it to work, also through others. */
   readonly dependencies: readonly string[];
   /** Whether it keeps its data in memory, and saves that to a volume only now and then. */
@@ -125,6 +127,9 @@ export interface ConvertedService {
   /** Whether it is the server of the official PostgreSQL image, or of a well-known derived one. */
   readonly isPostgres: boolean;
 }
+
+/** From the best down. Only the responses of a web service can wait for a standby. */
+export type Protection = "replicated" | "waiting standby" | "asynchronous standby" | "none";
 
 /** One way to reach a service. */
 export interface ServiceAddress {

@@ -3,20 +3,21 @@
  * *group* the services that share volumes, order the groups, and write one application for each.
  */
 import { isWithin } from "../../../base/core/mod.ts";
-import { withoutRepeats } from "../model/mod.ts";
+import { objectOf, withoutRepeats } from "../model/mod.ts";
 import type { ComposeProject } from "../read/mod.ts";
 import { appendOnlyIn } from "./append_only.ts";
 import { checkAccessRules } from "./access_rules.ts";
 import { addressesOf, checkAddresses } from "./addresses.ts";
 import { applicationOf } from "./applications.ts";
 import { withChoices } from "./choices.ts";
-import type { Conversion, ConvertedService, ConvertOptions } from "./conversion.ts";
+import type { Conversion, ConvertedService, ConvertOptions, Protection } from "./conversion.ts";
 import { dataStoreOf } from "./data_stores.ts";
 import { dependenciesOf, deployOrder } from "./deploy_order.ts";
 import { type Draft, draftServices } from "./drafts.ts";
-import { type Group, groupServices, volumesFor } from "./groups.ts";
+import { withFailover } from "./failover.ts";
+import { type Group, groupServices, isPinned, standbyOf, volumesFor } from "./groups.ts";
 import { knownImageOf, serverNameOf, serverOf } from "./servers.ts";
-import { stackOf } from "./stack.ts";
+import { type Stack, stackOf } from "./stack.ts";
 
 /**
  * Converts a project to applications. It does no I/O, and reports every problem as a finding.
@@ -24,6 +25,11 @@ import { stackOf } from "./stack.ts";
  * settle.
  */
 export function convertProject(project: ComposeProject, options: ConvertOptions): Conversion {
+  const expanded = project.failover ? withFailover(project, options, convertAsWritten) : project;
+  return convertAsWritten(expanded, options);
+}
+
+function convertAsWritten(project: ComposeProject, options: ConvertOptions): Conversion {
   const stack = stackOf(project, options);
   const drafts = draftServices(stack);
   checkAddresses(drafts);
@@ -39,14 +45,19 @@ export function convertProject(project: ComposeProject, options: ConvertOptions)
     project: project.name,
     applications,
     services: order.flatMap(([group]) =>
-      group.drafts.map((draft) => summaryOf(draft, group, drafts))
+      group.drafts.map((draft) => summaryOf(draft, group, drafts, stack))
     ),
     leftOut: stack.absent.filter(({ state }) => state === "left-out").map(({ name }) => name),
     findings: withoutRepeats(stack.findings),
   };
 }
 
-function summaryOf(draft: Draft, group: Group, drafts: readonly Draft[]): ConvertedService {
+function summaryOf(
+  draft: Draft,
+  group: Group,
+  drafts: readonly Draft[],
+  stack: Stack,
+): ConvertedService {
   const volumes = (draft.service.options.replicated ? [] : volumesFor(draft, group))
     .filter((volume) => draft.volumes.some(({ path }) => isWithin(path, volume.path)));
   const isDataStore = dataStoreOf(draft.service) !== undefined;
@@ -61,9 +72,20 @@ function summaryOf(draft: Draft, group: Group, drafts: readonly Draft[]): Conver
     volumes: volumes.map(({ name, path, kind, source, fields }) => (
       { name, path, kind, source, isSeeded: fields.seed !== undefined }
     )),
+    protection: protectionOf(draft, group, stack),
     dependencies: dependenciesOf(draft, drafts),
     savesRarely: draft.snapshots !== undefined && appendOnlyIn(draft, group) === undefined,
     isDataStore,
     isPostgres: isDataStore && knownImageOf(draft.service) !== undefined,
   };
+}
+
+function protectionOf({ service }: Draft, group: Group, stack: Stack): Protection {
+  if (service.options.replicated) return "replicated";
+  const standby = standbyOf(group);
+  if (!standby || !isPinned(group)) return "none";
+  // Without a cluster, there are no hosts, and the plan is that for this version.
+  const canWait = stack.hosts === undefined || (stack.clusterVersion ?? 0) >= 9;
+  const waits = canWait && service.options.site && objectOf(standby)["wait"] !== false;
+  return waits ? "waiting standby" : "asynchronous standby";
 }

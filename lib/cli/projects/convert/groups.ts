@@ -115,3 +115,8 @@ export function nestedIn(group: Group): VolumeUse[] {
 export function isPinned({ volumes }: Group): boolean {
   return volumes.some(({ fields }) => !fields.perMember && !fields.source);
 }
+
+/** The `standby` that one of the application's services asks for, if any does. */
+export function standbyOf({ drafts }: Group): unknown {
+  return drafts.map(({ service }) => service.options.applicationFields.standby).find(Boolean);
+}

@@ -5,6 +5,7 @@
  * | ------------------------------------------ | ----------------------------------------- |
  * | the stages, and their result               | `convert_project.ts`, `conversion.ts`     |
  * | what every stage reads                     | `stack.ts`                                |
+ * | the options that `failover` stands for     | `failover.ts`                             |
  * | gathering the facts about each service     | `drafts.ts`                               |
  * | its image                                  | `image_sources.ts`, `data_stores.ts`      |
  * | its volumes and files                      | `storage.ts`, `mounted_files.ts`          |

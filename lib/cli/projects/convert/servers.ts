@@ -45,6 +45,10 @@ export function serverNameOf(app: string): string {
 
 /** The server for a group's replicated service, if it has one. It refuses what cannot work. */
 export function serverOf(group: Group, stack: Stack): ConvertedServer | undefined {
+  for (const { service: { options, report } } of group.drafts) {
+    if (options.extensions === undefined || options.replicated) continue;
+    report("ignored", "x-muster.extensions", "only a replicated service needs them listed");
+  }
   const draft = group.drafts.find(({ service }) => service.options.replicated);
   if (draft === undefined) return undefined;
   const { service } = draft;

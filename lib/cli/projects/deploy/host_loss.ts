@@ -53,7 +53,7 @@ export function withDependencies(apps: readonly PlannedApp[], plan: ProjectPlan)
 }
 
 function ownText(
-  { program, savesRarely }: ConvertedService,
+  { program, protection, savesRarely }: ConvertedService,
   { release, file }: PlannedApp,
   effect: Loss["effect"] | undefined,
 ): string {
@@ -61,6 +61,7 @@ function ownText(
   if (effect === "stops") return "stops";
   if (effect === "waits") return "stops, until its standby is ready";
   if (effect === "pauses") {
+    if (protection === "waiting standby") return "fails over, and loses no acknowledged file";
     const lost = savesRarely ? "the writes since its last save" : "the latest writes";
     return file["standby"] ? `fails over, without ${lost}` : "moves after a pause";
   }

@@ -208,6 +208,7 @@ export async function planProject(
       }),
     );
   }
+  if (project.failover === undefined) checkNoneIsLeftOnOneHost(project, apps);
   return {
     conversion,
     servers,
@@ -216,6 +217,26 @@ export async function planProject(
     allowed: [...outages, ...hazards],
     similarProjects: view.apps.length === 0 ? await findSimilar(deployment, conversion) : [],
   };
+}
+
+/**
+ * Refuses to create a volume on one host where it could have a standby, unless the file says so.
+ * Neither default is safe: without a standby it is down with its host, and an asynchronous one
+ * loses writes. A service that already has volumes keeps what it has.
+ */
+function checkNoneIsLeftOnOneHost({ name }: ComposeProject, apps: readonly PlannedApp[]): void {
+  const undecided = apps.filter(({ name, before, file, release }) =>
+    !before?.volumes.length && file["standby"] === undefined &&
+    release.plan.remarks.appAdvice[name]?.some((each) =>
+      typeof each === "object" && each.code === "STANDBY_MISSING" && each.needs.length === 0
+    )
+  ).flatMap(({ services }) => services);
+  if (undecided.length === 0) return;
+  throw new UsageError(
+    `Cannot deploy ${name}: the volumes of ${undecided.join(", ")} would be on one host only. ` +
+      "Add x-muster: { failover: true } to give each service the best protection that it can " +
+      "have, or failover: false to accept that",
+  );
 }
 
 /** The applications whose images matter, which are those that no server has replaced yet. */

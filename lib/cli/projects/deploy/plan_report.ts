@@ -7,6 +7,7 @@ import {
   type ConvertedService,
   type Finding,
   optionLine,
+  type Protection,
   reportLines,
 } from "../convert/mod.ts";
 import type { ComposeProject } from "../read/mod.ts";
@@ -49,6 +50,13 @@ export interface PlanReport {
 const PRIVATE_PORTS =
   "Processes on the hosts that run outside an image can reach the private ports";
 
+const PROTECTIONS: Readonly<Record<Protection, string>> = {
+  "replicated": "Replicated PostgreSQL, so a failover loses no commit",
+  "waiting standby": "Responses wait for a standby, so a failover loses no acknowledged file",
+  "asynchronous standby": "An asynchronous standby, so a failover loses the latest writes",
+  "none": "No standby has a copy of its volumes",
+};
+
 /** The report of a dry run without a cluster. */
 export function conversionReport(project: ComposeProject, conversion: Conversion): PlanReport {
   const { services, findings } = conversion;
@@ -59,7 +67,7 @@ export function conversionReport(project: ComposeProject, conversion: Conversion
     moves: [],
     services,
     findings,
-    facts: [...volumes, ...projectFacts(conversion)],
+    facts: [...volumes, ...protectionFacts(services), ...projectFacts(conversion)],
     notes: project.notes ?? [],
     warnings: [],
     advice: [],
@@ -98,6 +106,7 @@ export function planReport(
     facts: [
       ...servers.flatMap((server) => serverFacts(server, flags.isDryRun)),
       ...newVolumeFacts(shown),
+      ...protectionFacts(conversion.services.filter(({ name }) => named.includes(name))),
       ...remarks(shown, pauseFacts),
       ...remarks(apps, keptImageFacts),
       ...hasNew || flags.isDryRun ? projectFacts(conversion) : [],
@@ -225,6 +234,14 @@ function imageVolumeAdvice(app: PlannedApp, { conversion }: ProjectPlan): string
   const paths = service.volumes.map(({ path }) => path).join(", ");
   const line = optionLine(service.name, `ephemeral: [${paths}]`);
   return [`Only its image's VOLUME ties it to one host. If it can lose that data, add ${line}`];
+}
+
+function protectionFacts(services: readonly ConvertedService[]): string[] {
+  const withData = services.filter(({ server, volumes }) => server || volumes.length > 0);
+  return Array.from(
+    Map.groupBy(withData, ({ protection }) => protection),
+    ([kind, alike]) => `${alike.map(({ name }) => name).join(", ")}: ${PROTECTIONS[kind]}`,
+  );
 }
 
 function newVolumeFacts(apps: readonly PlannedApp[]): string[] {

@@ -16,11 +16,12 @@ import {
   surveyService,
 } from "../../commands/postgres/mod.ts";
 import { UsageError } from "../../exit_code.ts";
-import type {
-  Conversion,
-  ConvertedApplication,
-  ConvertedServer,
-  InitScript,
+import {
+  type Conversion,
+  type ConvertedApplication,
+  type ConvertedServer,
+  type InitScript,
+  optionLine,
 } from "../convert/mod.ts";
 import { FileTooLarge, readWhole } from "../../../base/whole_files/mod.ts";
 import { INIT_SCRIPTS_BYTES } from "../../limits.ts";
@@ -151,6 +152,9 @@ async function withChecks(
   ];
   if (reasons.length === 0) return { ...app, service, major, survey };
   const lines = reasons.map((reason) => `Refused: ${labelOf(app)} (replicated): ${reason}`);
+  if (project.failover && app.live === undefined) {
+    lines.push(`To keep it in its image, add ${optionLine(labelOf(app), "replicated: false")}`);
+  }
   throw new UsageError([`Cannot deploy ${project.name}:`, ...lines].join("\n"));
 }
 

@@ -18,6 +18,8 @@ export interface ComposeModel {
   readonly secretFiles: readonly string[];
   /** The same for the configs. */
   readonly configFiles: readonly string[];
+  /** Whether each service gets the best protection from the loss of a host, if the file says. */
+  readonly failover?: boolean | undefined;
   /** The findings about `x-muster`, and about the keys outside the services. */
   readonly findings: readonly Finding[];
 }
@@ -71,7 +73,7 @@ export function parseModel(parsed: ParsedProject): ComposeModel {
   const names = [...new Set([...enabled, ...disabledServices])].sort();
   const services = names.map((name) => parseService(name, parsed, reporter(findings, name)));
   const report = reporter(findings, "");
-  checkExtension(json["x-muster"], names, report);
+  const failover = parseExtension(json["x-muster"], names, report);
   if (!services.some(({ state }) => state === "deployed")) {
     report("refused", "services", "there is no service to deploy");
   }
@@ -80,6 +82,7 @@ export function parseModel(parsed: ParsedProject): ComposeModel {
     name: String(json["name"]),
     services,
     disabledServices,
+    failover,
     secretFiles: filesIn(json["secrets"]),
     configFiles: filesIn(json["configs"]),
     findings,
@@ -116,15 +119,29 @@ function parseService(name: string, parsed: ParsedProject, report: Report): Comp
   };
 }
 
-function checkExtension(extension: unknown, services: readonly string[], report: Report): void {
+/** Returns `failover`, the one entry that is not a service's, unless a service has that name. */
+function parseExtension(
+  extension: unknown,
+  services: readonly string[],
+  report: Report,
+): boolean | undefined {
   if (!isJsonObject(extension ?? {})) {
     report("refused", "x-muster", "expected a mapping with an entry for each service");
   }
-  for (const [name] of entriesOf(extension)) {
+  let failover: boolean | undefined;
+  for (const [name, value] of entriesOf(extension)) {
     if (services.includes(name)) continue;
-    const hint = suggestion(name, services) || `; the file has ${services.join(", ")}`;
+    if (name === "failover") {
+      failover = stringOf(value) === "true";
+      if (failover || stringOf(value) === "false") continue;
+      report("refused", "x-muster.failover", "expected true or false");
+      continue;
+    }
+    const hint = suggestion(name, [...services, "failover"]) ||
+      `; the file has ${services.join(", ")}`;
     report("refused", `x-muster.${name}`, `there is no such service${hint}`);
   }
+  return failover;
 }
 
 function filesIn(section: unknown): string[] {

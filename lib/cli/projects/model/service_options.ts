@@ -112,7 +112,7 @@ export const SECRET_NAME: RegExp = /^[A-Za-z_]\w{0,127}$/;
 
 /** The options, also inside `http`, `standby` and `tcp`, that take a number or a boolean. */
 const NOT_A_STRING =
-  /^(compress|forward|ignoreAccessRules|imageHealthcheck|listen|once|port|processOne|proxyProtocol|replicas|replicated|singleton|standby|workers|\w+Ms)$/;
+  /^(compress|forward|ignoreAccessRules|imageHealthcheck|listen|once|port|processOne|proxyProtocol|replicas|replicated|singleton|standby|wait|workers|\w+Ms)$/;
 /** `[[BIND:]PORT:]LISTEN`. */
 const PUBLISHED = /^(?:(?:([\d.]+):)?(\d+):)?(\d+)$/;
 
@@ -182,9 +182,6 @@ export const OPTION_NAMES: readonly string[] = [
 export function parseOptions(entry: unknown, report: Report): ServiceOptions {
   const valid = validOptions(entry, report);
   const { domain, http, tcp, publish, volumes, ...others } = valid;
-  if (valid["extensions"] !== undefined && valid["replicated"] !== true) {
-    report("ignored", "x-muster.extensions", "only a replicated service needs them listed");
-  }
   const pick = (names: readonly string[]) =>
     Object.fromEntries(Object.entries(valid).filter(([name]) => names.includes(name)));
   return {

@@ -233,6 +233,24 @@ Deno.test(
           "started started\n",
         );
       });
+
+      await t.step("on three hosts, no new volume is left on one by omission", async () => {
+        await host.addVoter("grace", "--isolate");
+        await host.addVoter("alan", "--isolate");
+        await host.node.voters(3);
+        assertMatch(await shop.deploy(0, "--dry-run"), /^store: No standby has a copy/m);
+        const { file } = shop;
+        const other = ["--dry-run", "--project", "other"];
+        shop.file = COMPOSE_FILE.replace(/, http: \{.*?\}/, "");
+        assertMatch(await shop.deploy(2, ...other), /volumes of db would be on one host only/);
+        shop.file += "  failover: false\n";
+        await shop.deploy(0, ...other);
+        shop.file = `${file}  failover: true\n`;
+        assertMatch(
+          await shop.deploy(0, "--dry-run"),
+          /settings[^]*^store: An asynchronous standby/m,
+        );
+      });
     }),
 );
 

@@ -1,2 +1,3 @@
 x-muster:
+  failover: false
   proxy: { http: { port: 8082, bind: 0.0.0.0 } }

@@ -1,3 +1,4 @@
 x-muster:
+  failover: false
   media: { http: { port: 8081, bind: 0.0.0.0 } }
   shell: { publish: ["2222:22"] }
