@@ -94,6 +94,8 @@ async function compile(
       // A code cache would save another fifth of the start, but it lies in the folder for temporary
       // files, under a name that anybody may take before, and what it holds is run.
       args: ["compile", "--no-check", "--no-code-cache", ...FLAGS.permissions, FLAGS.heap]
+        // The binary starts itself to copy volumes. `--allow-run` gives it as much already.
+        .concat("--allow-ffi")
         .concat("--config", `${folder}/${BUNDLE}/deno.json`, "--no-lock")
         .concat("--include", `${folder}/${BUNDLE}`)
         .concat(target.name === Deno.build.target ? [] : ["--target", target.name])

@@ -104,6 +104,9 @@ export interface ProcessFence extends Disposable {
   mappedInodes(): Promise<ReadonlySet<string>>;
 }
 
+/** Among `mappedInodes` if a process uses Linux's asynchronous I/O, of which inotify says nothing. */
+export const ASYNC_IO = "aio";
+
 /** A pause of the processes of a {@linkcode ProcessFence}. */
 export interface ProcessPause {
   /** Ends it. Resolves to whether no process has run since it began. It may be called again. */

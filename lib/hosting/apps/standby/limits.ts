@@ -26,7 +26,11 @@ export const DRAINED_STANDBY_REPLACE_MS = 900_000;
 export const STANDBY_START_MS = 60_000;
 /** Milliseconds for a standby to describe its round: a restarted holder waits this long for it. */
 export const DESCRIBE_MS = 3_000;
-/** Milliseconds between the starts of two rounds, which a failover typically loses at most. */
+/** Milliseconds from a change until its round, in which a response usually asks for one. */
+export const ROUND_DELAY_MS = 500;
+/** Factor from a pause to the next round, up to the interval, so that programs pause 2 % at most. */
+export const PAUSE_REST_FACTOR = 50;
+/** Milliseconds between rounds without a change: they carry logs, and show that both disks work. */
 export const ROUND_INTERVAL_MS = 10_000;
 /** Factor from a round's duration to its interval, so that rounds run a fifth of the time. */
 export const ROUND_REST_FACTOR = 5;

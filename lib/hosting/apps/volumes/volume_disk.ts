@@ -27,7 +27,7 @@ const ROUND_NUMBER = ".standby-sent";
 
 /** In the place of a volume's name: the directory of a standby's round. */
 export const STORED_ROUND = ".standby-in";
-/** Likewise, the directory in which a holder prepares rounds. */
+/** Likewise, the directory in which a holder runs the tools of rounds. */
 export const STAGED_ROUND = ".standby-out";
 const CRASHED = `${STAGED_ROUND}/crashed`;
 
@@ -62,7 +62,7 @@ export interface Scratch extends AsyncDisposable {
  *     volumes/APP/NAME.previous-TIME/  likewise, a copy that a restore or move has set aside
  *     volumes/APP/NAME/copies/         during a backup, consistent copies of some of the files
  *     volumes/APP/.standby-in/         on a standby, its round
- *     volumes/APP/.standby-out/        on a holder, the files that it copied during a pause
+ *     volumes/APP/.standby-out/        on a holder, where the tools of rounds run
  *     volumes/APP/.standby-out/crashed exists from a crash of that member until its next round
  *     volumes/APP/.standby-sent        the number of the last round that it began to send
  *     volumes/.muster-tmp/             copies that are arriving, or being deleted

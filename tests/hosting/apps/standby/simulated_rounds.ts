@@ -16,6 +16,14 @@ class Side {
 }
 
 export class RoundSender extends Side {
+  readonly isConnected = false;
+
+  async startFromHandover(): Promise<void> {}
+
+  isCurrent(): Promise<boolean> {
+    return Promise.resolve(false);
+  }
+
   async send(
     ...[order, signal]: Parameters<real.RoundSender["send"]>
   ): ReturnType<real.RoundSender["send"]> {
@@ -31,7 +39,7 @@ export class RoundSender extends Side {
     const limit = clock.setTimer(20_000, () => stream.cancel());
     await stream.send({ capturedAt: moment.capturedAt, followsCrash: order.followsCrash, counts });
     await stream.result.finally(() => limit.cancel());
-    return { ...moment, pausedMs: 0 };
+    return { ...moment, hasChanges: true, pausedMs: 0 };
   }
 
   async stop(): Promise<void> {}
@@ -63,6 +71,7 @@ export class RoundStore extends Side {
     }
     for (const [name, count] of counts) this.files.put(this.#path(`${name}/count`), count);
     this.files.put(this.#path("round.json"), JSON.stringify({ ...round, capturedAt }));
+    round.committed?.();
   }
 
   take(name: string, to: string): Promise<void> {

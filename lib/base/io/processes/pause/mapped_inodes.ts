@@ -3,18 +3,18 @@
  * change a file's ctime, so the incremental copy of a volume to its standby cannot use the ctime to
  * tell whether those files have changed.
  */
-import type { Millis } from "../../../core/mod.ts";
+import { ASYNC_IO, type Millis } from "../../../core/mod.ts";
 import { PauseShell } from "./pause_shell.ts";
 import { readTrees, type SandboxGroup, type TreeProcess } from "./process_trees.ts";
 
 /** Milliseconds for reading the maps. It takes a few, unless a process hangs on its disk. */
 const MAPS_MS: Millis = 30_000;
 /**
- * A shared, writable mapping in proc_pid_maps(5), up to its inode number. Read-only mappings are
+ * A shared, writable mapping in proc_pid_maps(5), up to its inode number, and the name of a ring of asynchronous I/O. Read-only mappings are
  * left out, even if `mprotect` could make them writable: SQLite and LMDB map whole databases that
  * way, and those would be read again for every copy.
  */
-const SHARED_WRITABLE = "^[^ ]+ .w.s [^ ]+ [^ ]+ [0-9]+";
+const SHARED_WRITABLE = "^[^ ]+ .w.s [^ ]+ [^ ]+ [0-9]+( +/.aio. )?";
 
 /** See `ProcessFence.mappedInodes`. */
 export async function mappedInodes(
@@ -56,8 +56,9 @@ export async function readMaps(
     `grep -ahoE '${SHARED_WRITABLE}' ${files.join(" ")} 2>&1; [ $? -le 2 ] || echo grep: killed`,
   );
   const lines = text.split("\n").filter((line) => line !== "");
-  const failure = lines.find((line) => !/ \d+$|: No such (file|process)/.test(line));
-  if (failure === undefined) return new Set(text.match(/(?<= )\d+$/gm));
+  const failure = lines.find((line) => !/ \d+$|aio. $|: No such (file|process)/.test(line));
+  const rings = text.includes("/[aio]") ? [ASYNC_IO] : [];
+  if (failure === undefined) return new Set([...text.match(/(?<= )\d+$/gm) ?? [], ...rings]);
   const [, pid] = /\/proc\/(\d+)\/.*Permission denied/.exec(failure) ?? [];
   if (pid !== undefined) throw unreadable(Number(pid));
   throw new Error(`the memory maps of its programs cannot be read: ${failure}`);

@@ -1,9 +1,16 @@
-import { ClusterError, diskMessageOf, isoTime, Semaphore } from "../../../../base/core/mod.ts";
+import {
+  ClusterError,
+  diskMessageOf,
+  isoTime,
+  type Millis,
+  Semaphore,
+} from "../../../../base/core/mod.ts";
 import type { ServedCall } from "../../../../base/rpc/mod.ts";
 import { nextEvent } from "../../dependencies.ts";
 import { DEPLOY_TICK_MS } from "../../limits.ts";
 import type { Assignment } from "../../rollout/mod.ts";
 import { type Marker, named, PREVIOUS_COPIES, STORED_ROUND } from "../../volumes/mod.ts";
+import { ROUND_INTERVAL_MS } from "../limits.ts";
 import type { StoredRound } from "../messages.ts";
 import type { KeptVolume, Round, RoundStore } from "../rounds/mod.ts";
 import { generationOf } from "../rules/mod.ts";
@@ -32,6 +39,7 @@ export class LocalCopies {
   #settledLayout: string | undefined;
   #receiving = new AbortController();
   #hasHeardHolder = false;
+  #pruneAt: Millis = 0;
 
   constructor(context: AppContext) {
     this.#context = context;
@@ -79,7 +87,7 @@ export class LocalCopies {
     };
   }
 
-  /** Stores a round. It interrupts an earlier one, which the holder must have given up. */
+  /** Stores the rounds of a stream. It interrupts an earlier one, which the holder must have given up. */
   async receive(
     { generation, number }: { readonly generation: string; readonly number: number },
     call: ServedCall,
@@ -109,12 +117,20 @@ export class LocalCopies {
       await disk.ensureApp(app);
       const keep = (kept: KeptVolume) =>
         keepRound(this.#context, kept, volumes[kept.name] as Marker);
-      await store.receive({ number, volumes, keep }, call, signal);
-      for (const name of Object.keys(volumes)) await pruneKeptRounds(this.#context, { app, name });
+      const committed = () => this.#afterRound(Object.keys(volumes));
+      await store.receive({ number, volumes, keep, committed }, call, signal);
     }).catch((cause) => {
       throw new ClusterError("STORE_FAILED", diskMessageOf(cause), { cause });
     });
+  }
+
+  #afterRound(names: readonly string[]): void {
+    const { app, node } = this.#context;
     this.#hasHeardHolder = true;
+    if (node.ports.clock.now() < this.#pruneAt) return;
+    this.#pruneAt = node.ports.clock.now() + ROUND_INTERVAL_MS;
+    // A copy that cannot be deleted stays until the next attempt.
+    for (const name of names) pruneKeptRounds(this.#context, { app, name }).catch(() => {});
   }
 
   #openStore(): Promise<RoundStore> {

@@ -9,6 +9,7 @@
  * | the holder: whether processes may run; its reports | `holder.ts`          |
  * | the holder's lease                                 | `holder_lease.ts`    |
  * | when the holder sends a round                      | `outgoing_rounds.ts` |
+ * | how long it waits between two                      | `round_schedule.ts`  |
  * | numbering and sending rounds to one standby        | `standby_link.ts`    |
  * | receiving rounds; promoting and setting aside      | `local_copies.ts`    |
  * | keeping the round before a harmful one             | `kept_rounds.ts`     |

@@ -4,7 +4,7 @@ import type { Markers, NamedMember, StandbyRecord } from "../../records.ts";
 import { STANDBY_SERVICE } from "../../data_services.ts";
 import { isBrokenDisk, STAGED_ROUND } from "../../volumes/mod.ts";
 import { type ConfirmedRound, describeStandby, type StandbyRequest } from "../messages.ts";
-import type { RoundSender } from "../rounds/mod.ts";
+import type { RoundOrder, RoundSender, SentRound } from "../rounds/mod.ts";
 import { generationOf } from "../rules/mod.ts";
 import type { AppContext } from "./dependencies.ts";
 
@@ -13,7 +13,7 @@ import type { AppContext } from "./dependencies.ts";
  * link replaces this one when the standby changes, or the volumes' generation does, as after a
  * restore.
  *
- * A round's number is stored beside the volumes before the round is sent. A standby with a higher
+ * A round's number is stored beside the volumes before the round is committed. A standby with a higher
  * number therefore shows that the holder's disk has gone back in time.
  */
 export class StandbyLink {
@@ -28,11 +28,20 @@ export class StandbyLink {
   readonly #generation: string;
   readonly #abort = new AbortController();
   readonly #signal: AbortSignal;
+  readonly #onChange: () => void;
   #sender: RoundSender | undefined;
   /** The standby's round. `at` is the moment of its files, on the monotonic clock. */
   #last: Pick<ConfirmedRound, "number" | "barrier" | "pausedMs"> & { at: Millis } | undefined;
 
-  constructor(context: AppContext, fence: ProcessFence, member: NamedMember, volumes: Markers) {
+  /** `onChange` is called when files have changed since the last round. */
+  constructor(
+    context: AppContext,
+    fence: ProcessFence,
+    member: NamedMember,
+    volumes: Markers,
+    onChange: () => void,
+  ) {
+    this.#onChange = onChange;
     this.member = member;
     this.#context = context;
     this.#fence = fence;
@@ -46,9 +55,21 @@ export class StandbyLink {
     return member?.id === this.member.id && generationOf(volumes) === this.#generation;
   }
 
+  /** See `RoundSender.largest`. */
+  get largest(): RoundSender["largest"] {
+    return this.#sender?.largest;
+  }
+
   /** Counts the former holder's files as round 0. Call it before any program writes here. */
-  startFromHandover(): void {
+  async startFromHandover(settled: Promise<void>): Promise<void> {
     this.#last = { number: 0, barrier: 0, pausedMs: 0, at: this.#context.node.ports.clock.now() };
+    await settled;
+    await (await this.#openSender()).startFromHandover(this.#source(), this.#fence);
+  }
+
+  /** Whether the standby has confirmed every change so far. */
+  async isCurrent(): Promise<boolean> {
+    return await this.#sender?.isCurrent(this.#fence) === true && !this.#signal.aborted;
   }
 
   /** The round that the standby is known to have. */
@@ -59,11 +80,12 @@ export class StandbyLink {
     return { ...round, ageMs, member: this.member.id, generation: this.#generation };
   }
 
-  /** Asks the standby what it has. Throws if no round may be sent to it. */
+  /** Asks the standby what it has, unless it is connected. Throws if it may get no round. */
   async compare(): Promise<void> {
     const { app, members, volumes: { disk }, node: { ports: { clock } } } = this.#context;
     // A repaired disk must be noticed even if the standby is away.
     if (this.isUnwritable) await this.#recordNumber(await disk.lastRoundSent(app));
+    if (this.#sender?.isConnected) return;
     const wanted = { app, generation: this.#generation };
     const { round } = await describeStandby(members, this.member.id, wanted, this.#signal);
     this.isBehind ||= (round?.number ?? 0) > await disk.lastRoundSent(app);
@@ -95,26 +117,30 @@ export class StandbyLink {
   }
 
   /** Sends a round. `compare` and `verify` must have succeeded just before. */
-  async send(barrier: number, pauseMs: Millis): Promise<void> {
-    const { app, node: { ports }, processes, volumes: { disk } } = this.#context;
-    const { RoundSender } = await this.#context.loadRounds();
-    const directory = disk.homeOf({ app, name: STAGED_ROUND });
-    this.#sender ??= new RoundSender({ ports, processes, files: disk.files, directory });
+  async send(
+    barrier: number,
+    order: Pick<RoundOrder, "pauseMs" | "isFinal" | "isAwaited">,
+  ): Promise<SentRound> {
+    const { app, volumes: { disk } } = this.#context;
+    const sender = await this.#openSender();
     const number = await disk.lastRoundSent(app) + 1;
-    await this.#recordNumber(number);
     const followsCrash = disk.hasCrashed(app);
-    const { capturedAtMonotonic: at, pausedMs } = await this.#sender.send({
+    // The number is synced beside the files, so that a response waits for the disk only once.
+    const recorded = this.#recordNumber(number);
+    const isSettled = Promise.allSettled([recorded]);
+    if (!sender.isConnected) await recorded;
+    const round = await sender.send({
+      ...order,
+      ...this.#source(),
       number,
-      volumes: this.#volumes,
-      directoryOf: (name) => disk.directoryOf({ app, name }),
       fence: this.#fence,
-      pauseMs,
       followsCrash,
       open: (signal) => this.#open(number, signal),
-      verify: () => this.verify(),
-    }, this.#signal);
-    this.#last = { number, barrier, pausedMs: Math.ceil(pausedMs), at };
+      verify: () => recorded.then(() => this.verify()),
+    }, this.#signal).finally(() => isSettled);
+    this.#last = { number, barrier, pausedMs: round.pausedMs, at: round.capturedAtMonotonic };
     if (followsCrash) await disk.recordCrash(app, false);
+    return round;
   }
 
   /** Interrupts the round in progress, and any later one. */
@@ -125,6 +151,20 @@ export class StandbyLink {
   /** Ends its processes. No round may be in progress. */
   async close(): Promise<void> {
     await this.#sender?.stop();
+  }
+
+  async #openSender(): Promise<RoundSender> {
+    const { app, node: { ports }, processes, volumes: { disk } } = this.#context;
+    if (this.#sender !== undefined) return this.#sender;
+    const { RoundSender } = await this.#context.loadRounds();
+    const directory = disk.homeOf({ app, name: STAGED_ROUND });
+    const dependencies = { ports, processes, files: disk.files, directory };
+    return this.#sender ??= new RoundSender(dependencies, this.#onChange);
+  }
+
+  #source(): Pick<RoundOrder, "volumes" | "directoryOf"> {
+    const { app, volumes: { disk } } = this.#context;
+    return { volumes: this.#volumes, directoryOf: (name) => disk.directoryOf({ app, name }) };
   }
 
   async #recordNumber(number: number): Promise<void> {

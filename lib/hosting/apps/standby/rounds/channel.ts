@@ -1,7 +1,8 @@
 /**
- * The stream of a *round*, in which the *holder* of some volumes copies them to a standby. An
- * object is a message, a string is base64 data that belongs to the next message, and `null` is a
- * heartbeat. The holder sends requests, and the standby answers each.
+ * The stream of *rounds*, in which the *holder* of some volumes copies them to a standby. An object
+ * is a message, a string is base64 data that belongs to the next message, and `null` is a
+ * heartbeat. The holder sends requests, and the standby answers each. An array has one chunk of the
+ * *side channel*, on which rsync compares the files while rounds go on.
  */
 import {
   type Clock,
@@ -19,30 +20,35 @@ import {
   ROUND_STALL_MS,
 } from "./limits.ts";
 
-/** Identifies a request: a random id of its sender, and a number that grows. */
-export type Stamp = { readonly sender: string; readonly sequence: number };
+/** Identifies what a standby has: the number of its round, and the instance that has sent it. */
+export type Base = { readonly number: number; readonly sender?: string | undefined };
 
-/** The standby's first message. `stamp` is the last request's, or `null` if files changed. */
-export type Greeting = { readonly stamp: Stamp | null; readonly hasRound: boolean };
+/** The standby's first message. */
+export type Greeting = {
+  /** Whether its complete round has all the volumes. Otherwise it fills a draft. */
+  readonly hasRound: boolean;
+  /** Absent on a standby of 0.8.0, which takes no patches. */
+  readonly base?: Base;
+  /** Whether it has no files at all. */
+  readonly isEmpty?: boolean;
+};
 
-/** What the holder asks of the standby's *draft*, the directory that receives the round. */
-export type Request =
-  /** Creates it ahead of its use. This request has no answer. */
-  | { readonly op: "prepare" }
-  /** Asks for its listing. */
-  | { readonly op: "list" }
-  /** Deletes the paths in the data. */
-  | { readonly op: "remove" }
-  /** Runs rsync. Each side then sends its output as data, and its outcome. */
-  | { readonly op: "rsync"; readonly bytes: number }
-  /** Makes it the complete round. A `null` digest says that the last round is still current. */
-  | {
-    readonly op: "commit";
-    readonly capturedAt: number;
-    readonly digest: number | null;
-    /** Whether the holder has crashed since its last round. */
-    readonly followsCrash: boolean;
-  };
+/** Makes the patches so far the complete round. */
+export type Commit = {
+  readonly op: "commit";
+  readonly number: number;
+  readonly sender: string;
+  readonly capturedAt: number;
+  /** Whether the holder has crashed since its last round. */
+  readonly followsCrash: boolean;
+};
+
+/** What the holder asks once it has sent `{op: "patches"}`. Its data is the stream of patches. */
+export type Request = Commit | {
+  readonly op: "hashes";
+  readonly path: string;
+  readonly key: string;
+};
 
 /** One end of a stream. */
 interface Endpoint {
@@ -60,6 +66,7 @@ export class Channel implements Disposable {
   readonly #clock: Clock;
   readonly #endpoint: Endpoint;
   readonly #inbox: ReadableStreamDefaultReader<Json>;
+  readonly #side = new TransformStream<Json, Json>({}, {}, { highWaterMark: READ_AHEAD_CHUNKS });
 
   constructor(clock: Clock, endpoint: Endpoint, signal: AbortSignal) {
     this.#clock = clock;
@@ -73,6 +80,15 @@ export class Channel implements Disposable {
     this.#readAhead(queue.writable.getWriter()).catch((error) => this.fail(error));
     // The reader reports a broken stream.
     this.#sendHeartbeats().catch(() => {});
+  }
+
+  /** Opens the side channel, once. Both fail together. */
+  openSide(): Channel {
+    const send = (chunk: Json) => this.#endpoint.send([chunk]);
+    const endpoint = { ...this.#endpoint, incoming: this.#side.readable, send };
+    const side = new Channel(this.#clock, endpoint, this.signal);
+    onAbort(side.signal, () => this.fail(side.signal.reason));
+    return side;
   }
 
   /** Sends a message, and waits while the peer is behind. */
@@ -125,10 +141,12 @@ export class Channel implements Disposable {
 
   async #readAhead(inbox: WritableStreamDefaultWriter<Json>): Promise<void> {
     const chunks = this.#endpoint.incoming[Symbol.asyncIterator]();
+    const side = this.#side.writable.getWriter();
     while (true) {
       const { done, value } = await this.wait(chunks.next(), ROUND_SILENCE_MS);
       if (done) return await inbox.close();
-      if (value !== null) await inbox.write(value);
+      if (Array.isArray(value)) await side.write(value[0] as Json);
+      else if (value !== null) await inbox.write(value);
     }
   }
 

@@ -3,9 +3,10 @@
  * volumes) that may destroy data: one that empties the volume, or that follows a crash of its
  * sender.
  */
-import { EMPTIED_FILES, EMPTIED_PERCENT } from "./limits.ts";
-import { type Entry, lengthOf, listCommand, parseEntry, typeOf } from "./listing.ts";
-import { copyCommand, encodeRecords, failure, type Shell, unlockCommand } from "./shell.ts";
+import { EMPTIED_PERCENT } from "./limits.ts";
+import { type Entry, listTree } from "./listing.ts";
+import { EMPTIED_FILES, volumeOf } from "./program/mod.ts";
+import { failure, type Shell } from "./shell.ts";
 
 /** The directory of the store in which the copies are made. */
 export const KEPT = "kept";
@@ -18,10 +19,10 @@ export class FileCounts {
 
   /** Takes one entry of the tree's listing. */
   add(entry: Entry): void {
-    if (typeOf(entry) !== "f" || lengthOf(entry) === 0) return;
-    const volume = entry.path.slice(0, entry.path.indexOf("/"));
+    if (entry.type !== "f" || entry.size === 0) return;
+    const volume = volumeOf(entry.path);
     const { files, bytes } = this.#counts.get(volume) ?? NO_FILES;
-    this.#counts.set(volume, { files: files + 1, bytes: bytes + lengthOf(entry) });
+    this.#counts.set(volume, { files: files + 1, bytes: bytes + entry.size });
   }
 
   /** Whether a volume has any file with contents. */
@@ -43,7 +44,7 @@ export class FileCounts {
 /** Counts the files of a tree. */
 export async function countFiles(shell: Shell, tree: number): Promise<FileCounts> {
   const counts = new FileCounts();
-  await list(shell, String(tree), (entry) => counts.add(entry));
+  await listTree(shell, String(tree), (entry) => counts.add(entry));
   return counts;
 }
 
@@ -62,27 +63,24 @@ export async function copyToKept(
 ): Promise<string | undefined> {
   const from = `${tree}/${name}`;
   const to = `${KEPT}/${name}`;
-  const copied = ["."];
   let bytes = 0;
-  await list(shell, from, (entry) => {
-    if (entry.isLinked || typeOf(entry) === "d") copied.push(`./${entry.path}`);
-    if (entry.isLinked) bytes += entry.bytes;
-  });
+  await listTree(shell, from, (entry) => bytes += entry.isLinked ? entry.bytes : 0);
   if (2 * bytes > roomBytes) return "they would take over half of its free space";
   const link = `find . ! -type d -links 1 -exec cp -Pl --parents -t "$OLDPWD/${to}" {} +`;
-  const unlock = unlockCommand(to);
-  const copy = copyCommand(from, to, shell);
+  // tar adds files to these directories, and then restores their modes. It would leave an inherited
+  // setgid bit on a new directory with the mode 700.
+  const open = "! -perm -700 -exec chmod u+rwx {} ';'";
+  const unlock = `find ${to} -type d '(' ${open} , -perm -2000 -exec chmod g-s {} + ')'`;
+  const choose = `find . '(' -type d -o -links +1 ')' -print0 >"$tmp/copied"`;
+  const owners = shell.hasImageUsers ? " --numeric-owner --same-owner" : "";
+  const copy = `{ tar -C ${from} -cSf - -b 128 --format=pax --no-recursion${owners} --null` +
+    ` -T "$tmp/copied" || : >"$tmp/failed"; } | tar -C ${to} -xpf - -b 128${owners}` +
+    ` --delay-directory-restore --warning=none && [ ! -e "$tmp/failed" ]`;
   const outcome = await shell.attempt(
-    `mkdir -p ${to} && (cd ${from} && ${link}) && ${unlock} && ${copy} && sync -f .`,
-    { input: encodeRecords(copied) },
+    `rm -f "$tmp/failed"; mkdir -p ${to} && (cd ${from} && ${choose} && ${link}) && ${unlock}` +
+      ` && ${copy} && sync -f .`,
   );
   if (outcome.status === 0) return undefined;
   await shell.attempt(`${unlock}; rm -rf ${to}`);
   return failure("copy them", outcome).message;
-}
-
-function list(shell: Shell, directory: string, take: (entry: Entry) => void): Promise<void> {
-  return shell.run("list the standby's files", listCommand(directory, shell), {
-    output: (records) => records.map(parseEntry).forEach(take),
-  });
 }

@@ -2,34 +2,31 @@
  * Rounds: copies of an application's volumes at one moment, sent from their holder to its standby.
  * This directory knows nothing of the cluster.
  *
- *     holder                                   standby
- *     volumes ──── quiet files, by rsync ────► draft ◄── hard links ── complete round
- *        └─ pause ─► stage ──── by rsync ────►   └─────── commit ───────────┘
+ *     holder                                          standby
+ *     volumes ─► feed of changes ─► passes ─ patches ─► journal ─► complete round
+ *                      ▲                                                 │
+ *                      └────────── what differs, by rsync ◄──────────────┘
  *
- * As in the live migration of a virtual machine, the bulk goes first, while the programs run. A
- * listing during the pause shows which of those copies are still current, and everything else is
- * staged. The volumes are not read after the pause, so no later change can spoil the round.
+ * A round costs what has changed, and the node keeps nothing for each file. The feed comes from
+ * inotify. Where it has a gap, as after a restart, a dry run of rsync says what differs. A *patch*
+ * has the changed blocks of a file, or another change of one path.
  *
- * A *scan* lists the volumes, and an *audit* lists the draft. A file is *quiet*, or *settled*, if
- * its next write is certain to change its ctime. A *live pass* sends quiet files without a pause.
+ * Only tools in sandboxes touch the files. If a volume's files have their own owners, the tools run
+ * in a user namespace, where those are the same on every host.
  *
- * Only tools in sandboxes touch the files. The node compares their listings: Deno itself can
- * neither name a file that is not UTF-8, nor read a ctime in nanoseconds. If a volume's files have
- * their own owners, the tools run in a user namespace, where those are the same on every host.
- *
- * | Job                                               | Files                         |
- * | ------------------------------------------------- | ----------------------------- |
- * | the steps of a round on the holder                | `sender.ts`                   |
- * | listing, pausing and staging the volumes          | `live_volumes.ts`, `stage.ts` |
- * | when a pause is worth another attempt             | `pause_backoff.ts`            |
- * | what the holder knows and asks of the standby     | `remote_copy.ts`              |
- * | listings, and what differs between two            | `listing.ts`, `plan.ts`       |
- * | what a live pass may have got wrong               | `doubts.ts`                   |
- * | the standby's complete round, and its next one    | `store.ts`, `draft.ts`        |
- * | keeping that round before a harmful one           | `kept_round.ts`               |
- * | messages and heartbeats                           | `channel.ts`                  |
- * | tools in sandboxes                                | `shell.ts`, `rsync.ts`        |
- * | shared                                            | `round.ts`, `limits.ts`       |
+ * | Job                                           | Files                                       |
+ * | --------------------------------------------- | ------------------------------------------- |
+ * | the steps of a round on the holder            | `sender.ts`, `remote_copy.ts`               |
+ * | its passes, and the pause                     | `capture.ts`                                |
+ * | mappings and comparisons, for the feed        | `live_volumes.ts`                           |
+ * | the standby's rounds                          | `store.ts`, `receiver.ts`                   |
+ * | its directory, and the draft of a round       | `store_directory.ts`, `draft.ts`            |
+ * | keeping a round before a harmful one          | `kept_round.ts`, `listing.ts`               |
+ * | the feed, patches and the journal             | `program/`, `program_process.ts`            |
+ * | rounds with a member of 0.8.0                 | `previous_holder.ts`, `previous_standby.ts` |
+ * | messages and heartbeats                       | `channel.ts`                                |
+ * | tools in sandboxes                            | `shell.ts`, `rsync.ts`                      |
+ * | shared                                        | `round.ts`, `limits.ts`                     |
  *
  * @module
  */

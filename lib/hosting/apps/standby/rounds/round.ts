@@ -42,26 +42,29 @@ export interface RoundDependencies {
   readonly isIsolated?: boolean;
 }
 
-/** A round to send. */
-export interface RoundOrder extends Omit<Round, "capturedAt"> {
+/** The volumes on their holder. */
+export interface RoundSource extends Pick<Round, "volumes"> {
   /** Where a volume's files are. */
   directoryOf(name: string): string;
+}
+
+/** A round to send. */
+export interface RoundOrder extends RoundSource, Pick<Round, "number"> {
   /** The processes that can write them. Without it nothing pauses, so the round may be no moment. */
   readonly fence: ProcessFence | undefined;
   /** Whether the volumes are given up after it. It then also checks the feed of changes. */
   readonly isFinal?: boolean;
-  /** How long those may be paused. */
+  /** Whether responses wait for it, so that it does not wait for a look at memory mappings. */
+  readonly isAwaited?: boolean;
+  /** How long the processes may be paused. */
   readonly pauseMs: number;
   /** Whether the holder has crashed since its last round, and so may have lost writes. */
   readonly followsCrash: boolean;
-  /** Opens a stream without an idle limit to `RoundStore.receive`. It is called once. */
+  /** Opens a stream without an idle limit to `RoundStore.receive`. Later rounds reuse it. */
   open(signal: AbortSignal): Stream;
   /** Runs after the last read of the volumes. If it throws, the standby commits nothing. */
   verify(): Promise<void>;
 }
-
-/** An order with a fence. */
-export type FencedOrder = RoundOrder & { readonly fence: ProcessFence };
 
 /**
  * A volume of the standby's complete round, which is set aside because the next round may destroy
@@ -78,10 +81,12 @@ export interface KeptVolume {
   moveTo(to: string): Promise<void>;
 }
 
-/** A round to receive. */
+/** The rounds of one stream. `number` is that of the first. */
 export interface IncomingRound extends Omit<Round, "capturedAt"> {
   /** Runs before the commit. If it throws, the standby commits nothing. */
   keep(volume: KeptVolume): Promise<void>;
+  /** Runs after each commit. */
+  committed?(): void;
 }
 
 /** A round that is durable on the standby. */
@@ -90,6 +95,8 @@ export interface SentRound {
   readonly capturedAt: number;
   /** The same moment by `Clock.now`. */
   readonly capturedAtMonotonic: Millis;
+  /** Whether any file had changed. */
+  readonly hasChanges: boolean;
   /** Its longest pause; 0 if it needed none. */
   readonly pausedMs: number;
 }

@@ -1,92 +1,81 @@
 /**
- * Runs the two ends of rsync in sandboxes, and connects them through the channel of a round (one
- * transfer of the volumes to their standby).
+ * Runs the two ends of rsync in sandboxes, and connects them through a channel. It finds what
+ * differs where the holder's feed of changes cannot tell: after a restart, and as a check.
  */
 import type { Channel } from "./channel.ts";
 import { ROUND_STALL_MS } from "./limits.ts";
-import {
-  encodeRecords,
-  type Outcome,
-  type Ownership,
-  type Sandbox,
-  type Shell,
-  sizeOf,
-  startScript,
-} from "./shell.ts";
+import { failure, type Outcome, type Ownership, type Sandbox, startScript } from "./shell.ts";
 
-/**
- * Replaces each file with a new one, whatever its size and time, and sends only the blocks that
- * differ. It never writes in place, because the file may be a hard link to one in the standby's
- * last complete round.
- */
-export function replaceFlags({ hasImageUsers }: Ownership): string[] {
-  return [
-    "--ignore-times",
-    "--links",
-    "--hard-links",
-    "--specials",
-    "--perms",
-    "--times",
-    "--modify-window=-1",
-    ...hasImageUsers ? ["--owner", "--group", "--numeric-ids"] : [],
-  ];
-}
-
-/**
- * Leaves the files with equal contents alone, and sets no attributes. A file that differs gets the
- * current time as its mtime, so the next listing of the standby's files shows that it has changed.
- */
-export const COMPARE: readonly string[] = ["--checksum", "--sparse"];
 /** The exit status when files vanished before rsync could open them, and nothing else failed. */
 export const VANISHED = 24;
 
 /**
- * Reads $2 bytes of paths, and sends them from the directory $1. In place of ssh, a script prints
- * the server's arguments on one line, and then relays our standard input and output.
+ * Runs rsync in the directory $1. In place of ssh, a script prints the server's arguments on one
+ * line, and then relays our standard input and output. rsync's own output joins its errors.
  */
-const CLIENT = `cd "$1" && head -c "$2" >/tmp/paths || exit
-shift 2
-echo 'shift 2; echo "$*" >&4; exec 5<&0; cat <&5 >&4 & exec cat <&3' >/tmp/relay
-exec rsync --rsh='sh /tmp/relay' --blocking-io --timeout=${ROUND_STALL_MS / 1_000} \\
-  --from0 --files-from=/tmp/paths "$@" . standby:. 3<&0 4>&1 >/dev/null`;
+export const CLIENT = `cd "$1" && shift || exit
+relay='shift; shift; echo "$*" >&4; exec 5<&0; cat <&5 >&4 & exec cat <&3'
+exec rsync --rsh="sh -c '$relay' sh" --blocking-io --timeout=${ROUND_STALL_MS / 1_000} "$@" \\
+  3<&0 4>&1 >&2`;
 const SERVER = "set -f; read -r arguments && exec rsync $arguments";
+/** A line about a path that differs: a mark of ours, 11 letters that say how, and the path. */
+const DIFFERENCE = /^=.{11} (.*?)\/?$/s;
 
-/** Whether rsync's first error is from one of its two processes on the standby. */
-export function isReceiverError(errors: string): boolean {
-  return /^\s*rsync: \[(receiver|generator)\]/.test(errors);
+/** Covers all that a round keeps besides contents. Owners are the same in every user pool. */
+export function attributeFlags({ hasImageUsers }: Ownership): string[] {
+  const owners = hasImageUsers ? ["--owner", "--group", "--numeric-ids"] : [];
+  const types = ["--links", "--hard-links", "--specials"];
+  return [...types, "--perms", "--times", "--modify-window=-1", ...owners];
 }
 
-/** Throws unless rsync is installed. */
-export async function checkRsync(shell: Shell, side: "holder" | "standby"): Promise<void> {
-  const { status } = await shell.attempt("command -v rsync");
-  if (status === 0) return;
-  throw new Error(
-    `rsync is not installed on the ${side}: run muster machine upgrade, or apt install rsync there`,
-  );
+/** One volume to compare with its copy. */
+export interface Comparison {
+  readonly name: string;
+  /** Where the sandbox has it. */
+  readonly from: string;
+  /** Whether to read all files. Otherwise those with equal sizes and times count as equal. */
+  readonly readsContents: boolean;
+  /** Takes the next few paths that differ. */
+  take(paths: string[]): Promise<void>;
 }
 
-/** Sends paths below the directory `from`. Returns the outcomes of this end and the other. */
-export function runClient(
+/** Compares a volume in a dry run. The other end of the channel must call `runServer`. */
+export async function compare(
   sandbox: Sandbox,
   channel: Channel,
-  { from, paths, flags }: { from: string; paths: Iterable<string>; flags: readonly string[] },
-): Promise<[Outcome, Outcome]> {
-  const input = encodeRecords(paths);
-  return relay(sandbox, channel, [CLIENT, from, String(sizeOf(input)), ...flags], input);
+  { name, from, readsContents, take }: Comparison,
+): Promise<void> {
+  let unfinished = "";
+  const sift = async (text: string): Promise<string> => {
+    const lines = (unfinished + text).split("\n");
+    unfinished = lines.pop() as string;
+    const paths = lines.flatMap((line) => DIFFERENCE.exec(line)?.[1] ?? []).map(unescapePath);
+    if (paths.length > 0) await take(paths.map((path) => path === "." ? name : `${name}/${path}`));
+    return lines.filter((line) => line.startsWith("rsync")).map((line) => `${line}\n`).join("");
+  };
+  const flags = ["--dry-run", "--recursive", "--delete", "--ignore-errors", "--out-format==%i %n"];
+  flags.push(...attributeFlags(sandbox), ...readsContents ? ["--checksum"] : []);
+  const outcomes = await relay(sandbox, channel, [CLIENT, from, ...flags, ".", `standby:${name}`], {
+    sift,
+  });
+  const failed = outcomes.find(({ status }) => status !== 0 && status !== VANISHED);
+  if (failed) throw failure("compare the files", failed);
 }
 
-/** Receives files into the sandbox's directory. Returns the outcomes of both ends. */
+/** Runs the standby's end in the sandbox's directory. Returns the outcomes of both ends. */
 export function runServer(sandbox: Sandbox, channel: Channel): Promise<[Outcome, Outcome]> {
-  return relay(sandbox, channel, [SERVER], []);
+  return relay(sandbox, channel, [SERVER]);
 }
 
-async function relay(
+/** Runs one end, after giving it some `input`. Returns its outcome and that of the other end. */
+export async function relay(
   sandbox: Sandbox,
   channel: Channel,
   command: readonly [string, ...string[]],
-  input: readonly Uint8Array[],
+  { input = [], sift }: { input?: Uint8Array[]; sift?: (text: string) => Promise<string> } = {},
 ): Promise<[Outcome, Outcome]> {
-  await using script = await startScript(sandbox, command, (bytes) => channel.sendData([bytes]));
+  const output = (bytes: Uint8Array) => channel.sendData([bytes]);
+  await using script = await startScript(sandbox, command, output, sift);
   for (const bytes of input) await script.write(bytes);
   const report = async () => {
     const outcome = await script.ended;
@@ -94,4 +83,9 @@ async function relay(
     return outcome;
   };
   return await Promise.all([report(), channel.receive<Outcome>(script.write).finally(script.end)]);
+}
+
+/** rsync prints a byte that is not printable ASCII as `\#` and three octal digits. */
+function unescapePath(path: string): string {
+  return path.replace(/\\#([0-7]{3})/g, (_, octal) => String.fromCharCode(parseInt(octal, 8)));
 }

@@ -1,60 +1,84 @@
-/**
- * Sends a *round*, a copy of the volumes at one moment, from their holder to the standby. *Live
- * passes* first send the *quiet* or *settled* files (whose next write will change their ctime)
- * while the programs run. It then pauses them to *stage* the rest (copy it locally), sends that,
- * and commits.
- */
-import { sleep } from "../../../../base/core/mod.ts";
-import { Channel } from "./channel.ts";
-import { findDoubts } from "./doubts.ts";
-import {
-  CTIME_TICK_MS,
-  FILE_COST_BYTES,
-  LIVE_PASSES,
-  QUIET_STAGED_BYTES,
-  ROUNDS_PER_AUDIT,
-} from "./limits.ts";
-import { type Entry, isCurrent, type Listing, typeOf, visit } from "./listing.ts";
-import { LiveVolumes, type Scan } from "./live_volumes.ts";
-import { PauseBackoff } from "./pause_backoff.ts";
-import { type Changes, findChanges, planUpdate } from "./plan.ts";
-import { CopyMemory, RemoteCopy } from "./remote_copy.ts";
-import {
-  type FencedOrder,
-  needsPool,
-  type RoundDependencies,
-  type RoundOrder,
-  type SentRound,
-} from "./round.ts";
-import { checkRsync, COMPARE } from "./rsync.ts";
-import { Shell } from "./shell.ts";
-import { LIVE, STAGE } from "./stage.ts";
+/** Sends *rounds*, copies of the volumes at one moment, from their holder to the standby. */
+import { type Millis, onAbort, type ProcessFence } from "../../../../base/core/mod.ts";
+import type { Stream } from "../../../../base/streams/mod.ts";
+import { Captures, PauseTooShort } from "./capture.ts";
+import { type Base, Channel, type Greeting } from "./channel.ts";
+import { OPEN_ROUND_MS } from "./limits.ts";
+import { LiveVolumes } from "./live_volumes.ts";
+import type { Stamp } from "./previous_holder.ts";
+import { RsyncCopy } from "./previous_standby.ts";
+import { type LargeFile, type PassReport, type ProgramEvent, shownPath } from "./program/mod.ts";
+import { openRemoteCopy, type RemoteCopy } from "./remote_copy.ts";
+import type { RoundDependencies, RoundOrder, RoundSource, SentRound } from "./round.ts";
 
-/** A round in flight. */
-interface Sending {
-  readonly order: FencedOrder;
-  readonly volumes: LiveVolumes;
-  readonly copy: RemoteCopy;
-  /** See {@linkcode findDoubts}. */
-  readonly doubted: Set<string>;
+/** An open stream to the standby. */
+interface Connection {
+  readonly stream: Stream;
+  readonly channel: Channel;
+  /** Set once the standby has greeted. */
+  copy?: RemoteCopy;
+  /** When a round that cannot finish is given up. A first round never is. */
+  giveUpAt?: Millis | undefined;
 }
 
-/** Sends rounds to one standby, one at a time. */
+/** The feed has missed changes. */
+class FeedGap extends Error {
+  constructor() {
+    super("files change faster than they can be followed: raise fs.inotify.max_queued_events");
+  }
+}
+
+const LACKS_WATCHES = "the kernel does not allow watching all directories: run muster machine " +
+  "upgrade, or raise fs.inotify.max_user_watches and max_user_instances";
+
+/** Sends rounds to one standby. Only `stop` may be called during another call. */
 export class RoundSender {
   readonly #dependencies: RoundDependencies;
-  readonly #memory = new CopyMemory();
-  readonly #backoff: PauseBackoff;
+  readonly #onChange: (() => void) | undefined;
+  readonly #id: string = crypto.randomUUID();
+  readonly #captures: Captures;
   readonly #stopped = new AbortController();
   #idle: Promise<unknown> = Promise.resolve();
-  /** The rounds that have succeeded since the last failure. */
-  #successesInRow = 0;
-  /** The scan before a live pass, until the next scan checks it, even in a later round. */
-  #uncheckedPass: Scan | undefined;
+  #volumes: LiveVolumes | undefined;
+  #connection: Connection | undefined;
+  /** The standby's round, of which the feed knows every difference from the volumes. */
+  #base: Base | undefined;
+  /** Whether the last attempt at a round has succeeded. */
+  #hasSucceeded = false;
+  #largest: LargeFile | undefined;
 
-  /** Starts nothing until the first round. */
-  constructor(dependencies: RoundDependencies) {
+  /** Starts nothing yet. Once rounds have begun, `onChange` is called when another is due. */
+  constructor(dependencies: RoundDependencies, onChange?: () => void) {
     this.#dependencies = dependencies;
-    this.#backoff = new PauseBackoff(dependencies.ports.clock);
+    this.#onChange = onChange;
+    this.#captures = new Captures(dependencies.ports.clock);
+  }
+
+  /** Whether the next round needs no new stream. */
+  get isConnected(): boolean {
+    return this.#connection?.channel.signal.aborted === false;
+  }
+
+  /** The largest file that the last round has read so far, if it is large. Its path is text. */
+  get largest(): LargeFile | undefined {
+    return this.#largest && { ...this.#largest, path: shownPath(this.#largest.path) };
+  }
+
+  /** Starts the feed while the volumes equal the standby's round 0, which saves comparing them. */
+  startFromHandover(source: RoundSource, fence: ProcessFence): Promise<void> {
+    return this.#track(async () => {
+      const { reader } = await this.#watch(source);
+      await reader.call("gap");
+      if (fence.isEmpty) this.#base = { number: 0 };
+    });
+  }
+
+  /** Whether the standby has confirmed every change so far, apart from those of logs. */
+  isCurrent(fence: ProcessFence): Promise<boolean> {
+    const volumes = this.#volumes;
+    if (!this.#hasSucceeded || volumes === undefined) return Promise.resolve(false);
+    return volumes.refreshMappings(fence, true).then(() => volumes.reader.call("hasChanges"))
+      .then((hasChanges) => !hasChanges, () => false);
   }
 
   /**
@@ -64,176 +88,187 @@ export class RoundSender {
    * standby or the connection has failed.
    */
   send(order: RoundOrder, signal: AbortSignal): Promise<SentRound> {
-    const { files, directory } = this.#dependencies;
-    const fence = order.fence ?? {
-      isEmpty: false,
-      pause: () => Promise.resolve({ resume: () => Promise.resolve(true) }),
-      mappedInodes: () => Promise.resolve(new Set<string>()),
-      [Symbol.dispose]() {},
-    };
-    const sent = this.#connect({ ...order, fence }, AbortSignal.any([signal, this.#stopped.signal]))
-      .catch(
-        async (error) => {
-          this.#successesInRow = 0;
-          await files.remove(`${directory}/${STAGE}`).catch(() => {});
-          throw error;
-        },
-      );
-    this.#idle = sent.catch(() => {});
-    return sent;
+    const attempt = () => this.#attempt(order, signal);
+    const retry = (error: unknown) => error instanceof FeedGap ? attempt() : Promise.reject(error);
+    return this.#track(() => attempt().catch(retry));
   }
 
   /** Ends a round in flight, and waits for its tools. The caller deletes the directory. */
   async stop(): Promise<void> {
     this.#stopped.abort(new Error("the holder has stopped sending rounds"));
     await this.#idle;
+    await this.#disconnect();
+    await this.#volumes?.stop();
   }
 
-  async #connect(order: FencedOrder, signal: AbortSignal): Promise<SentRound> {
-    const { ports, files, directory } = this.#dependencies;
+  #track<Result>(work: () => Promise<Result>): Promise<Result> {
+    const result = work();
+    this.#idle = result.catch(() => {});
+    return result;
+  }
+
+  async #attempt(order: RoundOrder, signal: AbortSignal): Promise<SentRound> {
+    const stopListening = onAbort(signal, () => this.#fail(signal.reason));
+    this.#hasSucceeded = false;
+    this.#largest = undefined;
+    try {
+      const isNew = !this.isConnected || this.#volumes?.reader.hasEnded === true;
+      const isCompared = isNew && await this.#connect(order, signal);
+      const round = await this.#sendRound(order, isCompared);
+      this.#hasSucceeded = true;
+      return round;
+    } catch (error) {
+      const { channel, giveUpAt = 0, copy } = this.#connection ?? {};
+      const cause = channel?.signal.aborted ? channel.signal.reason : error;
+      const isResumable = cause instanceof PauseTooShort && copy?.transfer === undefined &&
+        this.#dependencies.ports.clock.now() < giveUpAt;
+      if (cause instanceof FeedGap) this.#base = undefined;
+      if (!isResumable) await this.#disconnect();
+      throw cause;
+    } finally {
+      stopListening();
+    }
+  }
+
+  /** Opens a stream. If the feed cannot tell what the standby lacks, it compares, and says so. */
+  async #connect(order: RoundOrder, signal: AbortSignal): Promise<boolean> {
+    await this.#disconnect();
     signal.throwIfAborted();
-    if (!files.info(directory)) await files.createDirectory(directory, 0o700);
-    await using stream = order.open(signal);
-    using channel = new Channel(ports.clock, {
+    const stopped = this.#stopped.signal;
+    stopped.throwIfAborted();
+    const stream = order.open(stopped);
+    const channel = new Channel(this.#dependencies.ports.clock, {
       peer: "standby",
       incoming: stream,
       send: (chunk) => stream.send(chunk),
-    }, signal);
-    const mounts = Object.keys(order.volumes).map((name) => ({
-      from: order.directoryOf(name),
-      to: `${LIVE}/${name}`,
-      isReadOnly: true,
-    }));
-    const hasImageUsers = needsPool(order);
-    const sandbox = { ...this.#dependencies, mounts, hasImageUsers, signal: channel.signal };
-    // Paused programs wait for this shell, so it runs at the node's priority.
-    await using shell = new Shell({ ...sandbox, priority: "node" });
-    await checkRsync(shell, "holder");
-    const volumes = new LiveVolumes(sandbox, shell, order);
-    const copy = new RemoteCopy(this.#memory, channel, sandbox);
-    const sending = { order, volumes, copy, doubted: new Set<string>() };
-    const { capturedAt, capturedAtMonotonic } = await this.#sendRound(sending);
-    await channel.wait(stream.result);
-    this.#successesInRow++;
-    return { capturedAt, capturedAtMonotonic, pausedMs: volumes.pausedMs };
+    }, stopped);
+    const connection: Connection = this.#connection = { stream, channel };
+    const greeting = await channel.receive<Greeting & { stamp: Stamp | null }>();
+    const known = this.#isKnown(greeting) ? this.#volumes : undefined;
+    const volumes = known ?? await this.#watch(order);
+    const sandbox = { ...volumes.sandbox, signal: channel.signal };
+    const [gap, copy] = await Promise.all([
+      volumes.reader.call("gap"),
+      greeting.base
+        ? openRemoteCopy(channel, sandbox)
+        : new RsyncCopy(channel, sandbox, this.#id, order.number),
+    ]);
+    connection.copy = copy;
+    if (!greeting.hasRound) connection.giveUpAt = Infinity;
+    checkGap(gap, order, known === undefined);
+    if (known !== undefined) return false;
+    await (greeting.isEmpty ? volumes.reader.call("markAll") : volumes.compare(copy, true));
+    if (greeting.hasRound) this.#base = greeting.base;
+    return true;
   }
 
-  async #sendRound(sending: Sending): Promise<Scan> {
-    const { order, volumes, copy } = sending;
-    const memory = this.#memory;
-    const isKnown = await copy.greet();
-    // An audit lists the standby's files again. One follows every failed round, which resets the
-    // count and may have left those files in any state.
-    const needsAudit = !isKnown || this.#successesInRow % ROUNDS_PER_AUDIT === 0;
-    if (needsAudit) await copy.audit();
-
-    let scan = await this.#scan(sending);
-    const isIdle = !needsAudit && await volumes.matchesRound(scan, memory.entries);
-    if (!isIdle) {
-      await copy.prepare();
-      await volumes.clearStage();
-      scan = await this.#sendQuietFiles(sending, scan);
-      if (!isCopied(scan)) scan = await this.#sendRest(sending, scan);
-    }
-    await order.verify();
-    await copy.commit(scan.capturedAt, order.followsCrash, isIdle ? undefined : scan.entries);
-    memory.entries = scan.entries;
-    return scan;
+  /** Whether the standby has `#base`, or a later round of ours whose confirmation was lost. */
+  #isKnown({ hasRound, base, stamp }: Greeting & { stamp: Stamp | null }): boolean {
+    const known = this.#base;
+    if (!hasRound || known === undefined || this.#volumes?.reader.hasEnded) return false;
+    if (base === undefined) return stamp?.sender === this.#id && stamp.sequence === known.number;
+    if (base.sender === this.#id) return base.number >= known.number;
+    return base.sender === known.sender && base.number === known.number;
   }
 
-  /** Scans without a pause. What the last pass may have got wrong counts as changed. */
-  async #scan({ volumes, doubted }: Sending): Promise<Scan> {
-    const { entries } = this.#memory;
-    const scan = await volumes.scan(entries);
-    if (this.#uncheckedPass === undefined) return scan;
-    const doubts = await findDoubts(this.#uncheckedPass, scan.entries, doubted);
-    this.#uncheckedPass = undefined;
-    await visit(doubts, (path) => {
-      const entry = entries.get(path);
-      if (entry) entries.set(path, { ...entry, isSettled: false });
-    });
-    return doubts.size === 0 ? scan : { ...scan, ...await findChanges(scan.entries, entries) };
-  }
-
-  /** Sends files while the programs run, until few are left for a pause. Returns the last scan. */
-  async #sendQuietFiles(sending: Sending, first: Scan): Promise<Scan> {
-    const { fence, pauseMs } = sending.order;
-    const { clock } = this.#dependencies.ports;
-    // The last round may have failed because its pause was too short, or its stage too large.
-    const avoidsPause = fence.isEmpty || this.#successesInRow === 0 ||
-      first.durationMs > pauseMs / 2;
-    let scan = first;
-    for (let pass = 0; pass < LIVE_PASSES && !isCopied(scan); pass++) {
-      const quiet = scan.changed.filter(({ isSettled }) => isSettled);
-      const isAllQuiet = quiet.length === scan.changed.length;
-      // If the programs have just stopped, their last writes settle within a tick.
-      if (fence.isEmpty && !isAllQuiet && pass === 0) await sleep(clock, CTIME_TICK_MS);
-      else if (isBulky(quiet) || (isAllQuiet && avoidsPause)) await this.#sendPass(sending, scan);
-      else break;
-      scan = await this.#scan(sending);
-    }
-    return scan;
-  }
-
-  /** Sends the settled changes of a scan straight from the volumes. */
-  async #sendPass({ order, volumes, copy }: Sending, scan: Scan): Promise<void> {
-    await volumes.awaitWrites();
-    await volumes.syncAll();
-    this.#uncheckedPass = scan;
-    const { changed, removed } = await this.#compareSimilar(copy, scan);
-    const quiet = changed.filter(({ isSettled }) => isSettled);
-    const plan = await planUpdate(scan.entries, { changed: quiet, removed });
-    await (order.fence.isEmpty ? copy.sendStill(plan, LIVE) : copy.sendLive(plan));
-  }
-
-  /**
-   * Compares the files that look like their copies, as all do after a restart. Replacing them would
-   * take their space again on the standby. Returns the changes that are left.
-   */
-  async #compareSimilar(copy: RemoteCopy, scan: Scan): Promise<Changes> {
-    const similar: Listing = new Map();
-    await visit(scan.changed, (entry) => {
-      const old = this.#memory.entries.get(entry.path);
-      const isSimilar = typeOf(entry) === "f" && old?.attributes === entry.attributes;
-      if (isSimilar && entry.isSettled && !isCurrent(old, entry)) similar.set(entry.path, entry);
-    });
-    if (!isBulky([...similar.values()])) return scan;
-    await copy.sendLive({ removed: [], sent: similar, bytes: 0 }, COMPARE);
-    return await findChanges(scan.entries, this.#memory.entries);
-  }
-
-  /** Stages the remaining changes in a pause, and sends them. Returns the scan of that moment. */
-  async #sendRest(sending: Sending, latest: Scan): Promise<Scan> {
-    const { order, volumes, copy } = sending;
-    if (!order.fence.isEmpty) await this.#checkPauseIsUseful(sending, latest);
-    const { scan, plan } = await this.#backoff.record(
-      volumes.capture(latest, this.#memory.entries),
+  /** Starts a new feed. */
+  async #watch(source: RoundSource): Promise<LiveVolumes> {
+    const { files, directory } = this.#dependencies;
+    this.#base = undefined;
+    await this.#volumes?.stop();
+    if (!files.info(directory)) await files.createDirectory(directory, 0o700);
+    // 0.8.0 kept copies of files here.
+    await files.remove(`${directory}/stage`).catch(() => {});
+    const sandbox = { ...this.#dependencies, signal: this.#stopped.signal };
+    return this.#volumes = new LiveVolumes(
+      sandbox,
+      source,
+      (event, data) => this.#onEvent(event, data).catch((error) => this.#fail(error)),
     );
-    await volumes.sync(plan);
-    await copy.sendStill(plan, STAGE);
-    return scan;
   }
 
-  /** After a failure, throws if this round would fail too: on the standby, or for lack of time. */
-  async #checkPauseIsUseful({ volumes, copy }: Sending, latest: Scan): Promise<void> {
-    if (this.#successesInRow > 0 && !this.#backoff.needsRehearsal) return;
-    const expected = await planUpdate(latest.entries, latest);
-    await copy.checkRoom(expected.bytes);
-    if (!this.#backoff.needsRehearsal) return;
-    await volumes.rehearse(latest, expected);
-    await volumes.clearStage();
+  async #sendRound(order: RoundOrder, isCompared: boolean): Promise<SentRound> {
+    const { number, fence, isFinal, followsCrash } = order;
+    const volumes = this.#volumes as LiveVolumes;
+    const { reader } = volumes;
+    const connection = this.#connection as Connection;
+    const copy = connection.copy as RemoteCopy;
+    connection.giveUpAt ??= this.#dependencies.ports.clock.now() + OPEN_ROUND_MS;
+    if (isFinal && !isCompared) await volumes.compare(copy, false);
+    if (isFinal) await reader.call("verifyLogs", Number.MAX_SAFE_INTEGER);
+    if (fence) await volumes.refreshMappings(fence, order.isAwaited === true);
+    const pass = async (isPaused: boolean): Promise<PassReport> => {
+      if (isPaused && fence) await volumes.scanMappings(fence);
+      const report = await this.#pass(copy, reader, isPaused);
+      checkGap(report.gap, order, isCompared);
+      return report;
+    };
+    const round = await this.#captures.capture(order, { pass, largest: () => this.#largest });
+    // Nobody relies on the holder's files after a final round, and its disk may be read-only.
+    const isKept = fence !== undefined && !isFinal && round.hasChanges;
+    await Promise.all([reader.call("flush"), isKept && reader.call("sync"), order.verify()]);
+    connection.channel.signal.throwIfAborted();
+    const { capturedAt } = round;
+    await copy.commit({ op: "commit", number, sender: this.#id, capturedAt, followsCrash });
+    this.#base = { number, sender: this.#id };
+    connection.giveUpAt = undefined;
+    reader.call("end", true).catch(() => {});
+    // A standby of 0.8.0 takes one round in each stream.
+    if (copy.transfer) {
+      await connection.channel.wait(connection.stream.result).finally(() => this.#disconnect());
+    } else volumes.checkIfDue(copy);
+    return round;
+  }
+
+  async #pass(
+    copy: RemoteCopy,
+    reader: LiveVolumes["reader"],
+    isPaused: boolean,
+  ): Promise<PassReport> {
+    const { clock } = this.#dependencies.ports;
+    const startedAt = clock.now();
+    const report = await reader.call("pass", isPaused);
+    if (copy.transfer === undefined) return report;
+    await reader.call("flush");
+    if (!await copy.transfer()) return report;
+    // rsync has read the files later, so only the next pass can tell whether they were still.
+    return { ...report, isMoment: false, readMs: clock.now() - startedAt };
+  }
+
+  async #onEvent(event: ProgramEvent, data: Uint8Array): Promise<void> {
+    const copy = this.#connection?.copy;
+    if (event.op === "changed") this.#onChange?.();
+    else if (event.op === "patches") await copy?.takePatches(data);
+    else if (event.op === "hashes") {
+      this.#volumes?.reader.notify("answer", await copy?.hashes(event.path, event.key) ?? null);
+    } else if (event.bytes > (this.#largest?.bytes ?? 0)) {
+      this.#largest = { path: event.path, bytes: event.bytes };
+    }
+  }
+
+  /** Breaks the stream, and has the program leave its pass. */
+  #fail(error: unknown): void {
+    this.#connection?.channel.fail(error);
+    if (this.#connection) this.#volumes?.reader.notify("interrupt");
+  }
+
+  /** Closes the stream. What the standby has not confirmed is due again. */
+  async #disconnect(): Promise<void> {
+    const connection = this.#connection;
+    if (connection === undefined) return;
+    this.#fail(new Error("the round has ended"));
+    this.#connection = undefined;
+    await this.#volumes?.reader.call("end", false).catch(() => {});
+    await connection.stream[Symbol.asyncDispose]();
   }
 }
 
-/** Whether some entries are worth a run of rsync of their own. */
-function isBulky(entries: readonly Entry[]): boolean {
-  return entries.reduce((sum, { bytes }) => sum + bytes + FILE_COST_BYTES, 0) > QUIET_STAGED_BYTES;
-}
-
-/**
- * Whether the standby has the volumes as they were when a scan began. That needs no pause: each
- * entry was copied before that moment, and was found unchanged after it.
- */
-function isCopied({ outcome, changed, removed }: Scan): boolean {
-  return outcome.status === 0 && changed.length === 0 && removed.length === 0;
+/** Without all watches, only a round that has compared every file while nothing ran is exact. */
+function checkGap(
+  gap: PassReport["gap"],
+  { fence, isFinal }: RoundOrder,
+  isCompared: boolean,
+): void {
+  if (gap === "watches" && fence !== undefined && !isFinal) throw new Error(LACKS_WATCHES);
+  if (gap === "overflow" || (gap === "watches" && !isCompared)) throw new FeedGap();
 }

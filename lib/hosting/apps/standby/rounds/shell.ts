@@ -22,6 +22,7 @@ export type Ownership = Pick<Isolation, "hasImageUsers">;
 export interface Sandbox extends RoundDependencies, Ownership {
   readonly mounts?: Isolation["mounts"];
   readonly priority?: ProcessPriority;
+  readonly env?: Readonly<Record<string, string>>;
   /** Stops its tools. */
   readonly signal: AbortSignal;
 }
@@ -53,36 +54,47 @@ const END = "=";
  * Reads a line with a size and a command, and then that much input for the command. dd joins small
  * writes, since each read costs the node a buffer and a turn of its event loop.
  */
-const COMMAND_LOOP = `while read -r bytes command; do
-  head -c "$bytes" >/tmp/input || exit
+const COMMAND_LOOP = `tmp=$(mktemp -d) || exit
+trap 'rm -rf "$tmp"' EXIT; trap exit TERM
+while read -r bytes command; do
+  head -c "$bytes" >"$tmp/input" || exit
   {
-    (eval "$command") </tmp/input 2>/tmp/errors
+    (eval "$command") <"$tmp/input" 2>"$tmp/errors"
     printf '\\0${END}%3d' $?
-    [ ! -s /tmp/errors ] || head -c ${TOOL_ERROR_BYTES} /tmp/errors
+    [ ! -s "$tmp/errors" ] || head -c ${TOOL_ERROR_BYTES} "$tmp/errors"
     printf '\\0'
   } | dd bs=65536 iflag=fullblock status=none || exit
 done`;
 
-/** Starts a shell script, which is followed by its arguments. */
+/**
+ * Starts a shell script, which is followed by its arguments.
+ *
+ * @param sift takes its standard error, and returns what of that belongs to the outcome.
+ */
 export async function startScript(
-  { processes, directory, mounts = [], priority = "program", hasImageUsers, signal }: Sandbox,
+  sandbox: Sandbox,
   [script, ...args]: readonly [string, ...string[]],
   output: (bytes: Uint8Array) => Promise<void> | void,
+  sift: (text: string) => Promise<string> | string = (text) => text,
 ): Promise<Script> {
+  const { processes, directory, env, hasImageUsers, signal } = sandbox;
+  const { mounts = [], priority = "program", isIsolated = true } = sandbox;
   signal.throwIfAborted();
+  if (hasImageUsers) await processes.enableImages?.("users");
   let errors = "";
   const wrapper = hasImageUsers ? [] : ["sh", "-c", IGNORING_MODES, "sh"];
   const isolation = { release: directory, home: directory, volumes: [], mounts, hidesRoot: true };
   const process = await processes.startCommand({
     command: [...wrapper, "sh", "-c", script, "sh", ...args],
     cwd: directory,
-    env: { PATH: "/usr/local/bin:/usr/bin:/bin", LC_ALL: "C" },
+    env: { ...env, PATH: "/usr/local/bin:/usr/bin:/bin", LC_ALL: "C" },
     priority,
-    isolation: { ...isolation, hasImageUsers },
+    isolation: isIsolated ? { ...isolation, hasImageUsers, isOffline: true } : undefined,
   }, {
     async bytes(stream, bytes) {
-      if (stream === "out") await output(bytes);
-      else errors = (errors + new TextDecoder().decode(bytes)).slice(0, TOOL_ERROR_BYTES);
+      if (stream === "out") return await output(bytes);
+      const text = await sift(new TextDecoder().decode(bytes));
+      errors = (errors + text).slice(0, TOOL_ERROR_BYTES);
     },
   });
   const stop = () => {
@@ -170,33 +182,18 @@ export class Shell implements AsyncDisposable, Ownership {
   }
 }
 
-/**
- * A command that copies the paths in its input. tar starts much faster than rsync, skips holes, and
- * fails if a file changes under it.
- */
-export function copyCommand(from: string, to: string, { hasImageUsers }: Ownership): string {
-  const owners = hasImageUsers ? " --numeric-owner --same-owner" : "";
-  return `{ tar -C ${from} -cSf - -b 128 --format=pax --no-recursion${owners} --null -T -` +
-    ` || : >/tmp/failed; } | tar -C ${to} -xpf - -b 128 --delay-directory-restore${owners}` +
-    " --warning=none && [ ! -e /tmp/failed ]";
-}
-
-/**
- * A command that prepares the existing directories below `path` for `copyCommand`, which adds files
- * to them and then restores their modes. It makes them writable. It also clears setgid, because tar
- * would leave that inherited bit on a new directory with the mode 700.
- */
-export function unlockCommand(path: string): string {
-  const open = "! -perm -700 -exec chmod u+rwx {} ';'";
-  return `find ${path} -type d '(' ${open} , -perm -2000 -exec chmod g-s {} + ')'`;
-}
-
 /** The error for a tool that has failed. */
 export function failure(purpose: string, { status, errors }: Outcome): Error {
   const reason = errors.trim().split("\n")[0] || `exit status ${status}`;
-  const isDenied = reason.includes("Permission denied");
-  const remedy = isDenied ? ": make the node's user its owner, and give it access" : "";
-  return new Error(`cannot ${purpose}: ${reason}${remedy}`);
+  return withRemedy(`cannot ${purpose}: ${reason}`);
+}
+
+/** An error with the remedy for a file that tools cannot read, if that is its cause. */
+export function withRemedy(message: string): Error {
+  const isDenied = message.includes("Permission denied");
+  return new Error(
+    message + (isDenied ? ": make the node's user its owner, and give it access" : ""),
+  );
 }
 
 /** Returns a function that splits a stream into NUL-terminated records, and skips empty ones. */
@@ -225,6 +222,6 @@ export function sizeOf(pieces: readonly Uint8Array[]): number {
 }
 
 /** Decodes a byte string for people. */
-export function textOf(bytes: string): string {
+function textOf(bytes: string): string {
   return Buffer.from(bytes, "latin1").toString();
 }

@@ -1,6 +1,7 @@
 """change.py SEED: makes random changes below the current directory that are hard to copy."""
 
 import contextlib
+import mmap
 import os
 import random
 import shutil
@@ -8,7 +9,7 @@ import stat
 import sys
 
 rng = random.Random(sys.argv[1])
-NAMES = [b"a", b"b", b"\xff\n", b"-C", b"#a", b"=  0", b"a,b", b"[*]", b"\\#012", b"n" * 255]
+NAMES = [b"a", b"b", b"\xff\n", b"-C", b"#a", b"=  0", b"a,b.log", b"[*]", b"\\#012", b"n" * 255]
 
 
 def pick(is_wanted=lambda mode: True):
@@ -31,6 +32,19 @@ def overwrite(path=None):
     with open(path, "r+b") as file:
         file.write(rng.randbytes(min(info.st_size, 8)))
     os.utime(path, ns=(0, info.st_mtime_ns))
+
+
+def write_mapped():
+    with open(pick(stat.S_ISREG), "r+b") as file:
+        size = min(os.fstat(file.fileno()).st_size, 200_000)
+        if size > 0:
+            with mmap.mmap(file.fileno(), size) as mapping:
+                mapping[rng.randrange(size)] ^= 1
+
+
+def append():
+    with open(pick(stat.S_ISREG), "ab") as file:
+        file.write(rng.randbytes(rng.choice([1, 70_000])))
 
 
 def resize():
@@ -98,7 +112,7 @@ def touch():
 
 CHANGES = [
     overwrite, resize, create, create, remove, change_type, rename, swap_directories, link, link,
-    replace_with_twin, replace_with_twin, change_mode, touch,
+    replace_with_twin, replace_with_twin, change_mode, touch, write_mapped, append,
 ]
 for change in rng.choices(CHANGES, k=rng.choice([1, 10, 30])):
     # Some are impossible, like moving a directory into itself.

@@ -1,16 +1,8 @@
-// Rounds that would harm the standby's copy, or the programs that they pause.
-import { assertEquals, assertRejects } from "@std/assert";
-import { RoundStore } from "../../../../../lib/hosting/apps/standby/rounds/mod.ts";
-import { contentsOf, fakeFence, NEEDS_RSYNC, Pair } from "./pair.ts";
+// Rounds that would harm the standby's copy.
+import { assertEquals } from "@std/assert";
+import { contentsOf, type Pair, pairTest as test } from "./pair.ts";
 
 const MANY = "mkdir many; seq 40 | split -l 1 - many/";
-
-function test(name: string, body: (pair: Pair) => Promise<void>): void {
-  Deno.test(name, NEEDS_RSYNC, async () => {
-    await using pair = await Pair.create();
-    await body(pair);
-  });
-}
 
 /** Has one side's tools run a script first, which sees their arguments. */
 function wrapTools(pair: Pair, side: "holder" | "standby", scripts: Record<string, string>): void {
@@ -44,8 +36,6 @@ test("the round before is kept if a volume is emptied, and not if it only change
 
   const before = await contentsOf(`${pair.live}/files`);
   await pair.shell("rm -r moved");
-  // A restarted standby has to count its files again.
-  pair.store = new RoundStore(pair.standby);
   await pair.send();
   await pair.shell(": >db");
   await pair.send();
@@ -83,56 +73,4 @@ test("after a crash the round before is kept, and shares no file with the next",
   assertEquals(pair.kept[2], "files crash: cannot copy them: broken");
   await pair.shell("echo promoted >>fixed/other", pair.copy);
   assertEquals(await contentsOf(`${pair.directory}/kept-0`), before);
-});
-
-test("the standby commits nothing that the holder's disk has not synced", async (pair) => {
-  const log = `${pair.holder.directory}/synced`;
-  wrapTools(pair, "holder", {
-    sync: `echo "$*" >>'${log}'
-      [ ! -e /run/volumes/files/broken ] || { echo "sync: error syncing 'x'" >&2; exit 1; }`,
-  });
-  const synced = () => Deno.readTextFileSync(log).trim().split("\n").at(-1);
-  await pair.shell("echo 1 >quiet");
-  await pair.send({ fence: fakeFence({ isEmpty: true }) });
-  assertEquals(synced(), "-f /run/volumes/constructor /run/volumes/files");
-
-  await pair.shell("echo 1 >upload; echo 1 >journal");
-  const resume = () => pair.shell("rm journal").then(() => true);
-  await pair.send({ fence: fakeFence({ pause: () => Promise.resolve({ resume }) }) });
-  assertEquals(synced()?.includes(" files/upload"), true);
-
-  const before = await contentsOf(pair.copy);
-  await pair.shell("touch broken");
-  await assertRejects(() => pair.send(), Error, "cannot sync the holder's files");
-  await pair.assertCopy(before);
-});
-
-test("programs are not paused again for a round that cannot finish", async (pair) => {
-  wrapTools(pair, "holder", { tar: "[ ! -e /run/volumes/files/slow ] || exec sleep 600" });
-  await pair.shell("echo 1 >db");
-  await pair.send();
-  let pauses = 0;
-  const fence = fakeFence({
-    pause: () => Promise.resolve({ resume: () => Promise.resolve(++pauses > 0) }),
-    mappedInodes: () => Promise.resolve(new Set([`${Deno.statSync(`${pair.live}/files/db`).ino}`])),
-  });
-  const fails = (message: string, pauseMs: number) =>
-    assertRejects(() => pair.send({ fence, pauseMs }), Error, message);
-
-  await pair.shell("touch slow");
-  for (let round = 0; round < 3; round++) await fails("too short", 50);
-  assertEquals(pauses, 1);
-  const { clock } = pair.holder.ports;
-  const now = clock.now.bind(clock);
-  clock.now = () => now() + 120_000;
-  for (let round = 0; round < 2; round++) await fails("too short", 50);
-  assertEquals(pauses, 2);
-
-  await pair.shell("rm slow");
-  pair.standby.files.room = () => 1;
-  await fails("the standby's disk is too full", 60_000);
-  assertEquals(pauses, 2);
-  pair.standby.files.room = () => Infinity;
-  await pair.send({ fence });
-  await pair.assertCopy();
 });

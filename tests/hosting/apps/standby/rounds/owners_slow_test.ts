@@ -2,11 +2,10 @@
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { assert, assertEquals, assertRejects } from "@std/assert";
-import { isJsonObject, type Json } from "../../../../../lib/base/core/mod.ts";
-import { RoundSender, RoundStore } from "../../../../../lib/hosting/apps/standby/rounds/mod.ts";
+import { RoundStore } from "../../../../../lib/hosting/apps/standby/rounds/mod.ts";
 import { outputOf } from "../../../../support/output_of.ts";
 import { NEEDS_USER_POOL, UserPool } from "../../../../support/user_pool.ts";
-import { fakeFence, NEEDS_RSYNC, Pair, VOLUMES } from "./pair.ts";
+import { breakAtCommit, NEEDS_RSYNC, Pair, VOLUMES } from "./pair.ts";
 
 const TREE = fileURLToPath(import.meta.resolve("../../../../support/round_trip/tree.py"));
 const WITH_OWNERS = { files: { ...VOLUMES.files, hasImageUsers: true } } as const;
@@ -57,24 +56,21 @@ function test(name: string, body: (pools: PoolPair, pair: Pair) => Promise<void>
   });
 }
 
-function breakAtCommit(chunk: Json): void {
-  if (isJsonObject(chunk) && chunk["op"] === "commit") throw new Error("cut off");
-}
-
-test("owners and modes reach another range of ids, staged or not", async (pools, pair) => {
+test("owners and modes reach another range of ids", async (pools, pair) => {
   await pools.shell(`python3 ${TREE} build 1; ${SEVERAL_OWNERS}`);
   await pair.send();
   await pools.assertCopy();
   assertEquals(Deno.statSync(`${pair.copy}/files`).uid, pools.standby.hostId(65_535));
 
-  // These are staged in a pause: the large file by cp, and the others by tar.
   await pools.shell("echo more | tee -a private/large private/key >shared/new");
   await pools.shell("mkdir plain; chmod u=rwx,go=,g-s plain");
-  assert((await pair.send()).pausedMs > 0);
+  await pair.send();
+  await pair.restartStandby({ crashes: true });
+  assertEquals((await pair.store.read())?.number, 2);
   await pools.assertCopy();
 
   await pools.shell("rm private/large; chown -hR 7:8 shared");
-  await pair.send({ fence: fakeFence({ isEmpty: true }) });
+  await pair.send();
   await pools.assertCopy();
 });
 
@@ -92,8 +88,8 @@ test("a change of owner alone is sent, and leaves the complete round", async (po
   await pools.shell("head -c 20M /dev/urandom >bulk; chown 9 bulk");
   await pair.send();
   await pools.shell("chown 10 bulk");
-  pair.sender = new RoundSender(pair.holder);
-  await pair.send({ fence: fakeFence({ isEmpty: true }) });
+  await pair.restartHolder();
+  await pair.send();
   await pools.assertCopy();
 });
 
@@ -106,6 +102,7 @@ test("a kept round, a promotion and a handover keep the owners", async (pools, p
   assertEquals(pair.kept, ["files crash"]);
   assertEquals(await pools.ownersIn(`${pair.directory}/kept-0`), before);
 
+  await pair.restartHolder();
   const promoted = `${pair.directory}/promoted`;
   await pair.store.take("files", promoted);
   assertEquals(await pools.ownersIn(promoted), await pools.owners());
@@ -114,6 +111,7 @@ test("a kept round, a promotion and a handover keep the owners", async (pools, p
   await pools.shell("chown 3 tool");
   await pair.send();
   await pools.assertCopy();
+  await pair.disconnect();
   assertEquals((await Array.fromAsync(Deno.readDir(pair.standby.directory))).length, 2);
 });
 
@@ -127,10 +125,10 @@ test("a draft with owners is never resumed for one user", async (pools, pair) =>
 
   await pools.shell("chown -hR 0:0 .");
   pair.volumes = { files: VOLUMES.files };
-  pair.sender = new RoundSender(pair.holder);
-  pair.store = new RoundStore(pair.standby);
+  await pair.restartHolder();
   await pair.send();
   await pools.assertCopy();
+  await pair.disconnect();
   assertEquals(format(), 1);
 });
 

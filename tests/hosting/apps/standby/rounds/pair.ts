@@ -1,6 +1,13 @@
 /** A holder and its standby in one process, with real sandboxes and rsync, but no cluster. */
 import { assertEquals } from "@std/assert";
-import { ClusterError, type Json, type ProcessFence } from "../../../../../lib/base/core/mod.ts";
+import {
+  ClusterError,
+  isJsonObject,
+  type Json,
+  type Processes,
+  type ProcessFence,
+  type RunningCommand,
+} from "../../../../../lib/base/core/mod.ts";
 import { SystemClock } from "../../../../../lib/base/io/clock_and_entropy.ts";
 import { SYSTEM_FILES } from "../../../../../lib/base/io/disk/file_system.ts";
 import { SystemProcesses } from "../../../../../lib/base/io/processes/mod.ts";
@@ -35,6 +42,19 @@ export function fakeFence(overrides: Partial<ProcessFence> = {}): ProcessFence {
   };
 }
 
+/** Runs a test with a new pair. */
+export function pairTest(name: string, body: (pair: Pair) => Promise<void>): void {
+  Deno.test(name, NEEDS_RSYNC, async () => {
+    await using pair = await Pair.create();
+    await body(pair);
+  });
+}
+
+/** An `onChunk` that breaks the stream before the round is committed. */
+export function breakAtCommit(chunk: Json): void {
+  if (isJsonObject(chunk) && chunk["op"] === "commit") throw new Error("cut off");
+}
+
 /** What a round preserves of the volumes in a directory. */
 export async function contentsOf(directory: string): Promise<Record<string, unknown>> {
   const entries = Object.entries(await describe(directory))
@@ -50,8 +70,8 @@ export class Pair implements AsyncDisposable {
   /** The parent of the holder's volumes. */
   readonly live = `${this.directory}/live`;
   readonly processes: SystemProcesses = new SystemProcesses();
-  readonly holder: RoundDependencies = this.#side("out");
-  readonly standby: RoundDependencies = this.#side("in");
+  readonly holder: RoundDependencies = this.#side("holder", "out");
+  readonly standby: RoundDependencies = this.#side("standby", "in");
   sender: RoundSender = new RoundSender(this.holder);
   store: RoundStore = new RoundStore(this.standby);
   /** The markers that the next round is sent with. */
@@ -62,6 +82,11 @@ export class Pair implements AsyncDisposable {
   sentBytes = 0;
   /** The volumes that the standby has kept. The files of each are in `kept-INDEX`. */
   readonly kept: string[] = [];
+  /** The commands that each side is running. */
+  readonly started: Record<"holder" | "standby", RunningCommand[]> = { holder: [], standby: [] };
+  #onChunk: ((chunk: Json) => unknown) | undefined;
+  #stream: Stream | undefined;
+  #served: Promise<unknown> = Promise.resolve();
 
   /** With the path of a pool of user ids for a side, that side has processes of its own. */
   static async create(pools: { holder?: string; standby?: string } = {}): Promise<Pair> {
@@ -101,32 +126,73 @@ export class Pair implements AsyncDisposable {
     };
     const round = { number: ++this.number, volumes: this.volumes, keep };
     this.sentBytes = 0;
-    let served: Promise<unknown> = Promise.resolve();
+    this.#onChunk = onChunk;
     const open = (signal: AbortSignal): Stream => {
       const stream: Stream = openStream({ signal, idleMs: 0 }, ({ pipe, signal }) => {
         pipe.clock = new SystemClock();
         const call = { pipe, incoming: new ChunkReader(pipe, pipe.input) };
-        return served = this.store.receive(round, call, signal).catch((error) =>
-          Promise.reject(ClusterError.from(error))
-        );
+        const served = this.#served.then(() => this.store.receive(round, call, signal));
+        this.#served = served.catch(() => {});
+        return served.catch((error) => Promise.reject(ClusterError.from(error)));
       });
       const send = async (chunk: Json) => {
         if (typeof chunk === "string") this.sentBytes += chunk.length * 0.75;
-        await Promise.try(() => onChunk?.(chunk)).catch(stream.cancel);
+        await Promise.try(() => this.#onChunk?.(chunk)).catch(stream.cancel);
         await stream.send(chunk);
       };
-      return { ...stream, send };
+      return this.#stream = { ...stream, send };
     };
-    return await this.sender.send({
-      ...round,
-      directoryOf: (name) => `${this.live}/${name}`,
-      fence: fakeFence(),
-      pauseMs: 60_000,
-      followsCrash: false,
-      open,
-      verify: () => Promise.resolve(),
-      ...order,
-    }, new AbortController().signal).finally(() => served.catch(() => {}));
+    try {
+      return await this.sender.send({
+        ...round,
+        directoryOf: (name) => `${this.live}/${name}`,
+        fence: fakeFence(),
+        pauseMs: 60_000,
+        followsCrash: false,
+        open,
+        verify: () => Promise.resolve(),
+        ...order,
+      }, new AbortController().signal);
+    } finally {
+      this.#onChunk = undefined;
+      if (!this.sender.isConnected) await this.#served;
+    }
+  }
+
+  /** Ends the stream, and waits until the standby has dealt with that. */
+  async disconnect(): Promise<void> {
+    this.#stream?.cancel();
+    await this.#served;
+  }
+
+  /** Runs `change` while the kernel's queue of events is full, so that the feed misses it. */
+  async overflow(change: () => Promise<unknown>): Promise<void> {
+    const count = Number(await outputOf(["cat", "/proc/sys/fs/inotify/max_queued_events"], "/"));
+    const groups = this.started.holder.map(({ pid }) => `-${pid}`).join(" ");
+    const signal = (name: string) => outputOf(["sh", "-c", `kill -s ${name} -- ${groups}; :`], "/");
+    await signal("STOP");
+    // The kernel would join equal events that follow each other.
+    const files = ["files", "constructor"].map((name) => `${this.live}/${name}`);
+    const modes = files.map((path) => Deno.statSync(path).mode!);
+    for (let at = 0; at <= count; at++) Deno.chmodSync(files[at % 2]!, modes[at % 2]!);
+    await change();
+    await signal("CONT");
+  }
+
+  async restartHolder(): Promise<void> {
+    await this.sender.stop();
+    await this.#served;
+    this.sender = new RoundSender(this.holder);
+  }
+
+  /** With `crashes`, it leaves its journal. */
+  async restartStandby({ crashes = false } = {}): Promise<void> {
+    if (crashes) {
+      for (const each of this.started.standby) each.stop();
+      await Promise.all(this.started.standby.map(({ ended }) => ended));
+    }
+    await this.disconnect();
+    this.store = new RoundStore(this.standby);
   }
 
   /** Asserts that the complete round has these contents. Default: those of the volumes. */
@@ -142,13 +208,22 @@ export class Pair implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.sender.stop();
+    await this.disconnect();
     await SYSTEM_FILES.remove(this.directory);
   }
 
-  #side(name: string): RoundDependencies {
+  #side(side: "holder" | "standby", name: string): RoundDependencies {
+    const startCommand: Processes["startCommand"] = async (...args) => {
+      const command = await this.processes.startCommand(...args);
+      this.started[side].push(command);
+      void command.ended.then(() =>
+        this.started[side].splice(this.started[side].indexOf(command), 1)
+      );
+      return command;
+    };
     return {
       ports: { clock: new SystemClock() },
-      processes: this.processes,
+      processes: { startCommand } as Processes,
       files: { ...SYSTEM_FILES, room: () => Infinity },
       directory: `${this.directory}/${name}`,
     };

@@ -1,96 +1,163 @@
-/** Changes at the worst moment of a round, and unusual hosts. */
-import { Buffer } from "node:buffer";
-import { assertEquals, assertRejects } from "@std/assert";
-import { isJsonObject, type Json } from "../../../../../lib/base/core/mod.ts";
-import { contentsOf, fakeFence, NEEDS_RSYNC, Pair } from "./pair.ts";
+/** Changes at the worst moment of a round, changes without events, and unusual hosts. */
+import { assert, assertEquals, assertRejects } from "@std/assert";
+import type { ProcessFence } from "../../../../../lib/base/core/mod.ts";
+import { RoundSender, RoundStore } from "../../../../../lib/hosting/apps/standby/rounds/mod.ts";
+import { contentsOf, fakeFence, type Pair, pairTest as test } from "./pair.ts";
 
-function test(name: string, body: (pair: Pair) => Promise<void>): void {
-  Deno.test(name, NEEDS_RSYNC, async () => {
-    await using pair = await Pair.create();
-    // No file counts as just changed.
-    pair.holder.ports.clock.wallTime = () => Date.now() + 60_000;
-    await body(pair);
-  });
+/** A Python program in the volume `files`, under a real fence. */
+async function startProgram(pair: Pair, script: string) {
+  const lease = { leftMs: 600_000, onRenewed: { subscribe: () => () => {} } };
+  const fence = pair.processes.openFence("app", lease);
+  const cwd = `${pair.live}/files`;
+  let answered = Promise.withResolvers<string>();
+  const program = await pair.processes.startCommand({
+    command: ["python3", "-uc", script],
+    cwd,
+    isolation: { release: cwd, home: cwd, volumes: [], fence: "app" },
+  }, { line: (text) => answered.resolve(text) });
+  return {
+    fence,
+    async ask(line: string) {
+      answered = Promise.withResolvers();
+      await program.write(new TextEncoder().encode(`${line}\n`));
+      assertEquals(await answered.promise, "done");
+    },
+    async [Symbol.asyncDispose]() {
+      program.stop();
+      await program.ended;
+      fence[Symbol.dispose]();
+    },
+  };
 }
 
-/** Returns an `onChunk` that acts just before the first run of rsync, and just after it. */
-function aroundRsync(before: () => unknown, after: () => unknown): (chunk: Json) => unknown {
-  const steps = [before, after];
-  return (chunk) =>
-    isJsonObject(chunk) && (chunk["op"] === "rsync" || "status" in chunk) && steps.shift()?.();
-}
+/** Keeps two large files and the name of a third in step, as a database does with its log. */
+const BUSY = `import os, sys, time
+sys.stdin.readline()
+log, table = [os.open(name, os.O_RDWR) for name in ["wal", "table"]]
+print("done")
+count = 0
+while True:
+    count += 1
+    if count % 3 == 0: time.sleep(0.0005)
+    os.pwrite(log, b"%9d" % count, 0)
+    os.pwrite(table, b"%9d" % count, 11_000_000)
+    os.rename("at-%d" % (count - 1), "at-%d" % count)`;
+const BUSY_FILES = "head -c 12000000 /dev/zero | tee wal >table; mkdir at-0; echo 1 >at-0/file";
 
-function inodesOf(pair: Pair, name: string): Promise<Set<string>> {
-  return Deno.stat(`${pair.live}/files/${name}`).then(({ ino }) => new Set([String(ino)]));
-}
-
-test("directories may swap, and swap back, while their files are sent", async (pair) => {
-  await pair.shell(
-    "mkdir -p a/in b/in; echo a >a/in/file; echo b >b/in/file; touch -d @1 */in/* *",
-  );
-  const swap = () => pair.shell("mv a c; mv b a; mv c b");
-  await pair.send({ onChunk: aroundRsync(swap, swap) });
-  await pair.assertCopy();
+test("a round is one moment, though the programs never rest", async (pair) => {
+  await pair.shell(BUSY_FILES);
+  await using program = await startProgram(pair, BUSY);
+  await program.ask("");
+  let pauses = 0;
+  for (let round = 0; round < 4; round++) {
+    pauses += Number((await pair.send({ fence: program.fence })).pausedMs > 0);
+    const script = "head -c 9 wal; echo; tail -c +11000001 table | head -c 9; echo; echo at-*/file";
+    const [log = 0, table = 0, name = 0, ...rest] = (await pair.shell(script, pair.copy))
+      .match(/\d+/g)!.map(Number);
+    assert(log >= table && table >= name && log <= name + 1, `${log}, ${table}, ${name}`);
+    assertEquals(rest, []);
+  }
+  assert(pauses > 0);
 });
 
-test("a directory that always seems renamed is not left for the pause", async (pair) => {
-  await pair.shell("mkdir a; head -c 2000000 /dev/urandom >a/file");
-  pair.holder.files.room = () => 1_000_000;
-  const onChunk = (chunk: Json) => isJsonObject(chunk) && pair.shell("chmod 755 . a");
-  await pair.send({ onChunk });
-  await pair.assertCopy();
-});
-
-test("a link in the draft leads no deletion into the complete round", async (pair) => {
-  await pair.shell("echo 1 >kept");
+test("programs are not paused again for a round that cannot finish", async (pair) => {
+  await pair.shell(BUSY_FILES);
   await pair.send();
   const before = await contentsOf(pair.live);
-  await pair.shell("mkdir new");
-  // A cron run starts after the round has found the fence empty.
-  const onChunk = aroundRsync(
-    () => pair.shell("rmdir new; ln -s ../../1/files new"),
-    () => pair.shell("rm new; mkdir new; ln -s absent new/kept"),
-  );
-  const verify = () => Promise.reject(new Error("not committed"));
-  await assertRejects(() => pair.send({ fence: fakeFence({ isEmpty: true }), onChunk, verify }));
+  await using program = await startProgram(pair, BUSY);
+  await program.ask("");
+  let pauses = 0;
+  const fence = fakeFence({
+    pause: () => Promise.reject(new Error(`pause ${++pauses} has failed`)),
+  });
+  const fails = (message: string, pauseMs: number) =>
+    assertRejects(() => pair.send({ fence, pauseMs }), Error, message);
+  await fails('(12 MiB): raise "standby.pauseMs", or keep changing files smaller', 1);
+  assertEquals(pauses, 0);
+  // Each failure halves what may be left for a pause.
+  while (await pair.send({ fence, pauseMs: 1_000 }).catch((e) => /has failed/.test(e.message))) {
+    assert(pauses < 12);
+  }
+  const { clock } = pair.holder.ports;
+  const now = clock.now.bind(clock);
+  clock.now = () => now() + 3_600_000;
+  await fails(`pause ${pauses + 1} has failed`, 60_000);
   await pair.assertCopy(before);
 });
 
-test("a listing that misses an unsent file does not complete a round", async (pair) => {
-  await pair.shell("seq 300 | xargs touch journal");
-  // As if it were moved away between find's stat of its directory and the readdir.
-  let isHidden = false;
-  const start = pair.processes.startCommand.bind(pair.processes);
-  const hide = (command: Uint8Array) =>
-    Buffer.from(Buffer.from(command).toString().replace("-mindepth 1", "$& -name journal -o"));
-  const startCommand: typeof start = async (program, output) => {
-    const running = await start(program, output);
-    const write = running.write.bind(running);
-    running.write = (bytes) => write(isHidden ? hide(bytes) : bytes);
-    return running;
-  };
-  Object.assign(pair.processes, { startCommand });
-  const fence = fakeFence({
-    mappedInodes: () => inodesOf(pair, "journal"),
-    pause(limitMs) {
-      isHidden = false;
-      return fakeFence().pause(limitMs);
-    },
+/** Writes each line to a file through a mapping, or to another by asynchronous I/O. */
+const SILENT = `import ctypes, mmap, os, platform, struct, sys
+call = ctypes.CDLL(None).syscall
+setup, submit, wait = (206, 209, 208) if platform.machine() == "x86_64" else (0, 2, 4)
+mapping = mmap.mmap(os.open("mapped", os.O_RDWR), 0)
+queued = os.open("queued", os.O_RDWR)
+ring = ctypes.c_ulong()
+assert call(setup, 1, ctypes.byref(ring)) == 0
+for line in sys.stdin.buffer:
+    mapping[:] = line
+    data = ctypes.create_string_buffer(line)
+    fields = (0, 0, 0, 1, 0, queued, ctypes.addressof(data), len(line), 0, 0, 0, 0)
+    request = ctypes.create_string_buffer(struct.pack("QIIHhIQQqQII", *fields))
+    assert call(submit, ring, 1, ctypes.byref(ctypes.c_void_p(ctypes.addressof(request)))) == 1
+    assert call(wait, ring, 1, 1, ctypes.create_string_buffer(32), None) == 1
+    print("done")`;
+
+for (const hasFence of [true, false]) {
+  test(`writes that cause no event arrive ${hasFence ? "in a round" : "in a move"}`, async (pair) => {
+    await pair.shell("echo 0 | tee mapped >queued");
+    const copied = async () => (await pair.shell("cat mapped queued", pair.copy)).match(/\d/g);
+    {
+      await using program = await startProgram(pair, SILENT);
+      const fence: ProcessFence | undefined = hasFence ? program.fence : undefined;
+      await program.ask("1");
+      // A second write to a page sets no ctime.
+      await pair.send({ fence, verify: () => program.ask("2") });
+      if (fence) {
+        assert(!await pair.sender.isCurrent(fence));
+        await pair.send({ fence });
+        assertEquals(await copied(), ["2", "2"]);
+        assert(await pair.sender.isCurrent(fence));
+      }
+      await program.ask("3");
+    }
+    await pair.send({ fence: hasFence ? fakeFence() : undefined });
+    assertEquals(await copied(), ["3", "3"]);
   });
-  await pair.send({ fence, onChunk: aroundRsync(() => {}, () => isHidden = true) });
+}
+
+test("directories may be renamed before they are watched, and swap while they are sent", async (pair) => {
+  await pair.shell(
+    "mkdir -p a/in b/in; echo a >a/in/file; echo b >b/in/file; echo 1 >one; ln one two",
+  );
+  await pair.send();
+  await pair.shell("mkdir new; mv new kept; mkdir new; mv a c; ln -s c a; echo c >>a/in/file");
+  await pair.shell("head -c 3000000 /dev/urandom >b/in/large; mv b d; mv d b");
+  const steps = ["mv b d; mv c b; mv d c", "mv b d; mv c b; mv d c"];
+  await pair.send({ onChunk: () => steps.length > 0 && pair.shell(steps.pop()!) });
+  await pair.assertCopy();
+  // No event names the link that is left.
+  await pair.shell("touch kept/1 new/2 b/in/3 c/in/4; echo 2 >two; rm two");
+  await pair.send();
   await pair.assertCopy();
 });
 
-test("a record that is empty or has a later format is left alone", async (pair) => {
-  await pair.send();
-  const path = `${pair.standby.directory}/round.json`;
-  const stored = JSON.parse(Deno.readTextFileSync(path));
-  Deno.writeTextFileSync(path, "");
-  await assertRejects(() => pair.store.read(), Error, "is damaged");
-  assertEquals(stored.format, 1);
-  Deno.writeTextFileSync(path, JSON.stringify({ ...stored, format: 3 }));
-  await assertRejects(() => pair.store.read(), Error, "upgrade");
-  await assertRejects(() => pair.send(), Error, "upgrade");
+test("without enough watches, only a last round succeeds", async (pair) => {
+  const start = pair.processes.startCommand.bind(pair.processes);
+  const limit = 'echo 3 >/proc/sys/user/max_inotify_watches && exec "$@"';
+  const startCommand: typeof start = (program, output) => {
+    const command = ["unshare", "-Ur", "sh", "-c", limit, "sh", ...program.command];
+    return start({ ...program, command, isolation: undefined }, output);
+  };
+  // Neither side has a sandbox, as on nodes without --isolate.
+  pair.sender = new RoundSender({ ...pair.holder, isIsolated: false });
+  pair.store = new RoundStore({ ...pair.standby, isIsolated: false });
+  Object.assign(pair.processes, { startCommand });
+  await pair.shell("mkdir a b c d; touch a/1 b/1 c/1 d/1");
+  await assertRejects(() => pair.send(), Error, "fs.inotify.max_user_watches");
+  await pair.send({ fence: undefined });
+  await pair.shell("echo 2 | tee a/1 b/1 c/1 >d/1");
+  await pair.send({ fence: undefined, isFinal: true });
+  await pair.assertCopy();
 });
 
 test("read-only directories need no nested user namespace", async (pair) => {
@@ -100,10 +167,11 @@ test("read-only directories need no nested user namespace", async (pair) => {
     return start({ ...program, command }, output);
   };
   Object.assign(pair.processes, { startCommand });
-  await pair.shell("mkdir -p a/b; touch a/old a/b/old; chmod 555 a a/b");
+  await pair.shell("mkdir -p a/b; seq 9 | tee a/old a/b/old >fixed; chmod 555 a a/b fixed");
   await pair.send();
-  await pair.shell("chmod 755 a a/b; rm -r a/*; touch a/new a/large; chmod 555 a");
-  await pair.shell("head -c 9000000 /dev/urandom >a/large");
+  await pair.shell("chmod 755 a a/b fixed; rm -r a/*; seq 8 | tee a/new >fixed; chmod 555 a fixed");
+  await pair.send();
+  await pair.shell("chmod 755 fixed; seq 7 >fixed; chmod 555 fixed");
   await pair.send();
   await pair.assertCopy();
 });

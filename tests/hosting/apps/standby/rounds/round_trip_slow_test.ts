@@ -2,14 +2,13 @@
 import { fileURLToPath } from "node:url";
 import { assertEquals } from "@std/assert";
 import { isJsonObject, type Json, SeededRandom } from "../../../../../lib/base/core/mod.ts";
-import { RoundSender, RoundStore } from "../../../../../lib/hosting/apps/standby/rounds/mod.ts";
 import { outputOf } from "../../../../support/output_of.ts";
-import { contentsOf, fakeFence, NEEDS_RSYNC, Pair } from "./pair.ts";
+import { contentsOf, NEEDS_RSYNC, Pair } from "./pair.ts";
 
 const TREE = fileURLToPath(import.meta.resolve("../../../../support/round_trip/tree.py"));
 const CHANGE = fileURLToPath(import.meta.resolve("./change.py"));
 const [FIRST = 1, LAST = FIRST] = (Deno.env.get("ROUND_SEEDS") ?? "1").split("-").map(Number);
-const ROUNDS = 6;
+const ROUNDS = 10;
 
 for (let seed = FIRST; seed <= LAST; seed++) {
   Deno.test(
@@ -28,24 +27,28 @@ for (let seed = FIRST; seed <= LAST; seed++) {
         const before = await contentsOf(pair.live);
         await pair.assertCopy(before);
         await change();
-        const fence = fakeFence({ isEmpty: below(2) === 0 });
-        if (below(2) === 0) {
-          // The volumes change again at one message, and the stream breaks at the same or a later
-          // one.
-          const changeAt = below(5);
+        if (below(6) === 0) await pair.overflow(change);
+        if (below(3) === 0) {
+          // The volumes change again at one chunk, and the stream breaks at the same or a later one.
+          const changeAt = below(3);
           const breakAt = changeAt + below(6);
-          let messages = 0;
+          let chunks = 0;
           const onChunk = async (chunk: Json) => {
-            if (!isJsonObject(chunk)) return;
-            if (messages === changeAt) await change();
-            if (messages++ === breakAt || chunk["op"] === "commit") throw new Error("cut off");
+            if (chunks === changeAt) await change();
+            const isCommit = isJsonObject(chunk) && chunk["op"] === "commit";
+            if (chunks++ === breakAt || isCommit) throw new Error("cut off");
           };
-          await pair.send({ fence, onChunk }).catch(() => {});
+          await pair.send({ onChunk }).catch(() => {});
           await pair.assertCopy(before);
         }
-        if (below(5) === 0) pair.sender = new RoundSender(pair.holder);
-        if (below(5) === 0) pair.store = new RoundStore(pair.standby);
-        await pair.send({ fence });
+        if (below(8) === 0) await pair.restartHolder();
+        if (below(4) === 0) await pair.restartStandby({ crashes: below(2) === 0 });
+        // Passes then read the files while they change.
+        const changing = below(2) === 0 ? change() : undefined;
+        let isChanging = changing !== undefined;
+        changing?.finally(() => isChanging = false);
+        while (isChanging) await pair.send({ fence: undefined });
+        await pair.send();
         assertEquals((await pair.store.read())?.number, pair.number);
       }
       await pair.assertCopy();

@@ -1,0 +1,168 @@
+/** Finds the blocks of a file that the standby lacks. */
+import { Buffer } from "node:buffer";
+import type { OpenFile, Status } from "./libc.ts";
+import {
+  BLOCK_BYTES,
+  PIECE_BYTES,
+  REMEMBERED_BYTES,
+  REMEMBERED_FILE_BYTES,
+  REMEMBERED_FILES,
+} from "./limits.ts";
+import type { BlockHashes } from "./messages.ts";
+
+/** A block's index and contents. Those are valid until the next block is read. */
+export type Block = [index: number, bytes: Uint8Array<ArrayBuffer>];
+
+/**
+ * The blocks of the standby's file that are no holes, by index: a small file's contents, which are
+ * compared several times faster, or else hashes.
+ */
+export type KnownBlocks = Map<number, Uint8Array | string>;
+
+/** What the holder remembers of a file that it has sent. */
+export interface SentFile extends Pick<Status, "size" | "changedAt"> {
+  readonly blocks: KnownBlocks;
+  /** When it was read, in Unix milliseconds. */
+  readonly readAt: number;
+}
+
+const batch = new Uint8Array(PIECE_BYTES);
+
+/** Reads a file from a block on, in batches, and skips its holes. */
+export function* readBlocks(file: OpenFile, size: number, first = 0): Generator<Block[]> {
+  for (let index = first; index * BLOCK_BYTES < size;) {
+    const range = size <= BLOCK_BYTES ? [0, size] as const : file.dataFrom(index * BLOCK_BYTES);
+    if (range === undefined || range[0] >= Math.min(size, range[1])) return;
+    index = Math.floor(range[0] / BLOCK_BYTES);
+    const at = index * BLOCK_BYTES;
+    const end = Math.min(size, Math.ceil(range[1] / BLOCK_BYTES) * BLOCK_BYTES);
+    const bytes = file.readAt(at, batch.subarray(0, end - at));
+    if (bytes.length === 0) return;
+    const blocks: Block[] = [];
+    for (let from = 0; from < bytes.length; from += BLOCK_BYTES) {
+      blocks.push([index++, bytes.subarray(from, from + BLOCK_BYTES)]);
+    }
+    yield blocks;
+  }
+}
+
+/**
+ * Hashes blocks with GMAC, which is several times faster than SHA-256 on processors without SHA
+ * instructions. Nobody can craft a collision without the key, which programs never see.
+ */
+export class BlockHasher {
+  /** In base64. */
+  readonly key: string;
+  readonly #imported: Promise<CryptoKey>;
+
+  constructor(key: string = crypto.getRandomValues(new Uint8Array(16)).toBase64()) {
+    this.key = key;
+    const bytes = Uint8Array.fromBase64(key);
+    this.#imported = crypto.subtle.importKey("raw", bytes, "AES-GCM", false, ["encrypt"]);
+  }
+
+  /** The hashes of a whole file. */
+  async hashFile(file: OpenFile): Promise<BlockHashes> {
+    const hashes: BlockHashes = [];
+    for (const blocks of readBlocks(file, file.status().size)) {
+      const some = await Promise.all(blocks.map(([, bytes]) => this.#hash(bytes)));
+      hashes.push(...blocks.map(([index], at): BlockHashes[0] => [index, some[at] as string]));
+    }
+    return hashes;
+  }
+
+  /** Whether a block is the known one. */
+  async matches(known: KnownBlocks, [index, bytes]: Block): Promise<boolean> {
+    const old = known.get(index);
+    if (typeof old === "string") return old === await this.#hash(bytes);
+    return old !== undefined && Buffer.compare(old, bytes) === 0;
+  }
+
+  /** Whether a file is known to have the contents that were sent. */
+  async matchesFile(file: OpenFile, sent: SentFile | undefined): Promise<boolean> {
+    if (sent?.size !== file.status().size) return false;
+    let count = 0;
+    for (const blocks of readBlocks(file, sent.size)) {
+      const areSame = await Promise.all(blocks.map((block) => this.matches(sent.blocks, block)));
+      if (areSame.includes(false)) return false;
+      count += blocks.length;
+    }
+    return count === sent.blocks.size;
+  }
+
+  /** Yields the blocks from `first` on that differ from the known ones, and updates those. */
+  async *differences(
+    file: OpenFile,
+    size: number,
+    known: KnownBlocks,
+    first: number,
+  ): AsyncGenerator<Block> {
+    const unseen = new Set(known.keys().filter((index) => index >= first));
+    const update = async ([index, bytes]: Block): Promise<boolean> => {
+      const old = known.get(index);
+      unseen.delete(index);
+      if (size > REMEMBERED_FILE_BYTES) {
+        const hash = await this.#hash(bytes);
+        known.set(index, hash);
+        return hash === old;
+      }
+      const isSame = await this.matches(known, [index, bytes]);
+      if (!isSame || typeof old === "string") known.set(index, bytes.slice());
+      return isSame;
+    };
+    for (const blocks of readBlocks(file, size, first)) {
+      const areSame = await Promise.all(blocks.map(update));
+      yield* blocks.filter((_, at) => !areSame[at]);
+    }
+    // These are holes now, or lie beyond the end.
+    for (const index of unseen) {
+      known.delete(index);
+      const bytes = Math.min(BLOCK_BYTES, size - index * BLOCK_BYTES);
+      if (bytes > 0) yield [index, new Uint8Array(bytes)];
+    }
+  }
+
+  async #hash(additionalData: Uint8Array<ArrayBuffer>): Promise<string> {
+    const options = { name: "AES-GCM", iv: new Uint8Array(12), additionalData };
+    const tag = await crypto.subtle.encrypt(options, await this.#imported, new Uint8Array());
+    return new Uint8Array(tag).toBase64();
+  }
+}
+
+/** The files that were sent last, by path. */
+export class SentFiles {
+  readonly #files = new Map<string, SentFile>();
+  #bytes = 0;
+
+  get(path: string): SentFile | undefined {
+    return this.#files.get(path);
+  }
+
+  /** Remembers a file. Over the limits, it forgets the oldest, and small ones before large ones. */
+  set(path: string, file: SentFile): void {
+    this.delete(path);
+    this.#files.set(path, file);
+    this.#bytes += costOf(file);
+    for (const [oldest, { size }] of this.#files) {
+      const areTooMany = this.#files.size > REMEMBERED_FILES;
+      if (oldest === path || (!areTooMany && this.#bytes <= REMEMBERED_BYTES)) break;
+      if (areTooMany || size <= REMEMBERED_FILE_BYTES) this.delete(oldest);
+    }
+  }
+
+  delete(path: string): void {
+    const file = this.#files.get(path);
+    if (file) this.#bytes -= costOf(file);
+    this.#files.delete(path);
+  }
+
+  /** Forgets the files whose paths pass a test. */
+  deleteIf(test: (path: string) => boolean): void {
+    for (const path of this.#files.keys()) if (test(path)) this.delete(path);
+  }
+}
+
+/** The memory for a file's contents. The hashes of large files take a thousandth of their size. */
+function costOf({ size }: SentFile): number {
+  return size <= REMEMBERED_FILE_BYTES ? size : 0;
+}

@@ -1,0 +1,82 @@
+/**
+ * The standby's side of the program. It applies patches to the complete round through the journal,
+ * or else straight to a draft. It works in the store's directory.
+ */
+import { BlockHasher } from "./blocks.ts";
+import { type Apply, Journal, replay, syncStore } from "./journal.ts";
+import { EMPTIED_FILES } from "./limits.ts";
+import { type BlockHashes, frameSplitter, type Patch, volumeOf } from "./messages.ts";
+import { Tree, type TreeOptions } from "./tree.ts";
+
+/** Serves the standby's node, which calls one method at a time. */
+export class Writer {
+  readonly #split = frameSplitter<Patch>();
+  readonly #apply: Apply = (patch) => this.#tree.apply(patch);
+  #tree: Tree;
+  #journal: Journal | undefined;
+  /** How many files with contents the open record deletes or empties in each volume, at most. */
+  readonly #lost = new Map<string, number>();
+
+  constructor(options: TreeOptions) {
+    this.#tree = new Tree(options);
+  }
+
+  /** Has later patches go to a complete round, through a new journal. */
+  async openJournal(options: TreeOptions): Promise<void> {
+    this.#tree = new Tree(options);
+    this.#journal = new Journal();
+    await syncStore(false);
+  }
+
+  /** Has later patches go to a draft, and also those of the journal's open record. */
+  async openDraft(options: TreeOptions): Promise<void> {
+    this.#tree = new Tree(options);
+    this.#tree.removeOtherVolumes();
+    using journal = this.#journal;
+    this.#journal = undefined;
+    this.#lost.clear();
+    await journal?.applyOpen(this.#apply);
+  }
+
+  /** Takes a piece of the stream of patches. */
+  async take(bytes: Uint8Array): Promise<void> {
+    this.#journal?.append(bytes);
+    for (const frame of this.#split(bytes)) {
+      const { message: patch } = frame;
+      if (this.#journal === undefined) await this.#apply(frame);
+      else if (
+        patch.op === "remove" || patch.op === "link" || (patch.op === "file" && patch.size === 0)
+      ) {
+        const volume = volumeOf(patch.path);
+        this.#lost.set(volume, (this.#lost.get(volume) ?? 0) + this.#tree.countFiles(patch.path));
+      }
+    }
+  }
+
+  /** The hashes of a file, without the open record. */
+  hashes(path: string, key: string): Promise<BlockHashes | null> {
+    return this.#tree.hashes(path, new BlockHasher(key));
+  }
+
+  /** Commits the open record. Returns `false` instead if it may empty a volume. */
+  async commit(round: unknown): Promise<boolean> {
+    for (const [volume, lost] of this.#lost) {
+      const enough = lost < EMPTIED_FILES ? lost + 1 : 2 * lost;
+      if (lost > 0 && this.#tree.countFiles(volume, enough) < enough) return false;
+    }
+    this.#lost.clear();
+    await this.#journal?.commit(round, this.#apply);
+    return true;
+  }
+
+  /** Applies the journal of an earlier run, and returns its last round. */
+  async replay(): Promise<unknown> {
+    return await replay(this.#apply) ?? null;
+  }
+
+  /** Makes the tree durable, so that it no longer needs the journal. */
+  async sync(): Promise<void> {
+    await this.#journal?.idle();
+    await syncStore();
+  }
+}
