@@ -26,11 +26,18 @@ const ROUNDS = [
   { master: "ada", through: "grace", command: "new" },
 ] as const;
 
+/** An application with a volume, and without a standby. */
+const NOTES = {
+  volumes: JOURNAL.volumes,
+  programs: { note: JOURNAL.programs.append },
+};
+
 async function setUp(site: VersionedCluster, hook: Webhook): Promise<void> {
   await site.foundWithVoters();
   await site.ok("secret set shop KEY", "sesame");
   await site.ok(`deploy ${writeShop(site, "first")}`);
   await site.ok(`deploy ${site.write("journal", JOURNAL)} --volume-on grace`);
+  await site.ok(`deploy ${site.write("notes", NOTES)} --volume-on grace`);
   await site.ok("alerts add team", hook.url("team"));
   createCheapRepository(`${site.folder}/repository`, PASSWORD);
   await site.ok(`backups setup ${site.folder}/repository`);
@@ -75,6 +82,10 @@ Deno.test(`three members of ${LAST_RELEASE} upgrade one at a time, and lose noth
           await muster.until(`volume move journal/files ${holder === "ada" ? "grace" : "ada"}`);
           await appendWord();
         });
+        await t.step("a move without a standby is refused, and its program goes on", async () => {
+          await muster.says("volume move notes/files ada", /needs Muster 0.9.0 on every member/);
+          await muster.until("call note 1");
+        });
       });
     }
 
@@ -92,6 +103,11 @@ Deno.test(`three members of ${LAST_RELEASE} upgrade one at a time, and lose noth
       await oldWriter.assertNothingLost();
       await newWriter.assertNothingLost();
       assertMatch(await site.ok("call greet 1"), /sesame/);
+    });
+
+    await t.step("a volume without a standby now moves", async () => {
+      await site.until("volume move notes/files ada", /is on ada/);
+      await site.until("call note 2", /1 2/);
     });
 
     await t.step("the last release can no longer join, start or restore", async () => {

@@ -12,6 +12,9 @@ export const KNOWS_CHOICES = { knowsChoices: true } as const;
 /** The first release that refuses to deploy a value like `${NAME}` in `env`. */
 export const REFUSES_REFERENCES = "0.9.0";
 
+/** A member's answer to a master that would relay a move as a tar stream. */
+export const MOVE_NEEDS_UPGRADE = "a move needs Muster 0.9.0 on every member: finish the upgrade";
+
 /** For each of these top-level fields, the field that 0.8.0 adds to every program. */
 const VERSION_MARKS: Readonly<Record<string, string>> = {
   env: "needsTopLevelEnv",

@@ -15,6 +15,7 @@ export {
 export {
   ACCEPTS_NEEDS_RESTART,
   KNOWS_CHOICES,
+  MOVE_NEEDS_UPGRADE,
   REFUSES_REFERENCES,
   withVersionMarks,
 } from "./deploys.ts";

@@ -18,7 +18,13 @@ import type { Accepting } from "./agent/mod.ts";
 import { APP_TABLE, type AppCommand, type AppTable } from "./app_table.ts";
 import { certificateUsers } from "./certificate_users.ts";
 import { copiedVolume, copyOf, lossObstacle } from "./copies/mod.ts";
-import { LEASE_SERVICE, PULL_SERVICE, STANDBY_SERVICE, VOLUMES_SERVICE } from "./data_services.ts";
+import {
+  LEASE_SERVICE,
+  MOVE_SERVICE,
+  PULL_SERVICE,
+  STANDBY_SERVICE,
+  VOLUMES_SERVICE,
+} from "./data_services.ts";
 import { STORE_SERVICE, type StoreCall, type StoreReply } from "./patroni_store/mod.ts";
 import type { Commands, CommandSource } from "./exec/mod.ts";
 import type { AppDependencies } from "./dependencies.ts";
@@ -99,6 +105,7 @@ export class Apps implements Part {
       throw notIsolated("A token without admin", [this.#node.self.name]);
     }),
     ...VOLUMES_SERVICE.offer((request, call) => this.#accepted().volumes.serve(request, call)),
+    ...MOVE_SERVICE.offer((round, call) => this.#accepted().standbys.transfers.serve(round, call)),
     ...LEASE_SERVICE.offer(async (report, { from }) =>
       await (await this.#driver.begin()).standbys.renew(from as NodeId, report)
     ),
@@ -287,7 +294,7 @@ export class Apps implements Part {
       this.#below.membership.members().some(({ tags }) => DEPLOYS_TAG in tags);
     if (!isUsed) return undefined;
     const gateway = this.#accepting && import("./patroni_store/gateway/mod.ts");
-    const rounds = this.#accepting?.isolates && this.#accepting.standbys.loadRounds();
+    const rounds = this.#accepting?.standbys.loadRounds();
     const disk = this.#accepting?.disk.preload();
     return Promise.all([import("./master/mod.ts"), import("./exec/mod.ts"), gateway, rounds, disk]);
   }

@@ -101,10 +101,10 @@ export const VOLUMES_SERVICE = tableService("muster.apps-volumes", { from: "vote
     request: object({ ...place, marker }, { source: path as Shape<string | undefined> }),
     reply: reply<string | null>("A warning, if there is one"),
   },
-  /** The source's stream of a move. */
-  "send": marked,
-  /** The target's stream of a move. */
-  "receive": marked,
+  /** The target's stream of a move. Its one chunk is the grant for rounds from the member `peer`. */
+  "receive": { request: object({ ...place, marker }, { peer: string }), reply: nothing },
+  /** The source's stream of a move. Only a master of 0.8.0 names no `peer`. */
+  "send": { request: object({ ...place, marker }, { peer: string, grant: id }), reply: nothing },
   /** Waits for the programs to stop, as the first step of a `Replacement`. */
   "release": marked,
   /** Takes the place of `release` in a conversion. It makes the copy, and streams its progress. */
@@ -137,6 +137,12 @@ export type VolumeRequest<Op = string> = RequestOf<typeof VOLUMES_SERVICE> & { r
 export type VolumeReply<Op extends VolumeRequest["op"]> = ReplyIn<
   (typeof VOLUMES_SERVICE extends TableService<infer Table> ? Table : never)[Op]
 >;
+
+/** The rounds of a move, from its source to its target. Either may be unable to vote. */
+export const MOVE_SERVICE = singleService("muster.apps-move", { from: "member" }, {
+  request: object({ grant: id, number: integer(1) }),
+  reply: nothing,
+});
 
 /** The volumes' ids and epochs, which change with a restore or a move: see `generationOf`. */
 const generation = matching("a generation", /^[ -~]{1,4096}$/);

@@ -137,8 +137,8 @@ export interface VolumeRecord {
   readonly holder?: NamedMember;
   /** Set for the kind `copies`. */
   readonly copies?: CopySet;
-  /** While it is set, nothing runs on the volume. */
-  readonly movingTo?: NamedMember;
+  /** While it is set, nothing runs on the volume, unless the move is still being prepared. */
+  readonly movingTo?: NamedMember & { readonly isPreparing?: true };
   /** Set if that member has the files already. */
   readonly replacement?: Replacement;
   /** The id of the last request for one. Repeating it must not swap the copies again. */

@@ -8,7 +8,7 @@ import { inParallel, type Session } from "./session.ts";
 
 /** The system packages that only some features need, and which features those are. */
 const OPTIONAL_TOOLS: Readonly<Record<string, string>> = {
-  rsync: 'applications with a "standby"',
+  rsync: 'applications with a "standby", and moves of volumes',
   restic: "backups",
   "openssh-client": "backups over SFTP",
   "ca-certificates": "images from a registry",

@@ -233,7 +233,7 @@ export async function acceptDeploys(
     logs,
     releases: () => agent.releases(),
   });
-  const volumes = new VolumeService(node, processes, held, agent);
+  const volumes = new VolumeService(node, processes, held, agent, standbys.transfers);
   await held.disk.cleanUp();
   await standbys.load();
   return {

@@ -1,7 +1,7 @@
 /**
- * Makes an application's clients on this member wait while its programs move to the standby, the
- * member with a copy of its volumes. A planned move is a *handover*. The clients are HTTP requests,
- * new connections to its private ports, and calls of its services.
+ * Makes an application's clients on this member wait while its programs move with their volumes. A
+ * planned move to the standby, the member with a copy of those, is a *handover*. The clients are
+ * HTTP requests, new connections to its private ports, and calls of its services.
  *
  * Every member does so by itself, from what the master tells it. One that hears of a handover late
  * loses nothing, because clients always wait a few seconds for a worker.
@@ -10,9 +10,10 @@ import type { Millis, NodeId, Timer } from "../../../base/core/mod.ts";
 import type { Move, ProgramPlan } from "../../workers/mod.ts";
 import { isSupervised, programsOf } from "../config/mod.ts";
 import type { Assignment } from "../rollout/mod.ts";
+import { named } from "../volumes/mod.ts";
 import type { AgentDependencies } from "./dependencies.ts";
 
-/** Follows the handovers and failovers of one application. */
+/** Follows the moves, handovers and failovers of one application. */
 export class AppMove {
   readonly #app: string;
   readonly #dependencies: AgentDependencies;
@@ -34,11 +35,15 @@ export class AppMove {
    * Applies an assignment from the master, which says who has the volumes and whether they are
    * being handed over.
    */
-  record({ run, standby }: Assignment): void {
+  record({ run, standby, volumes = {} }: Assignment): void {
     const before = this.#holder;
     this.#holder = standby?.holder.id;
-    if (run === null || standby === undefined) return this.end();
-    const isStopping = standby.handover?.step === "stop";
+    if (run === null || (before !== undefined && standby === undefined)) return this.end();
+    const isStopping = standby?.handover?.step === "stop" ||
+      Object.keys(run.release.application.volumes ?? {}).some((name) => {
+        const { movingTo, replacement } = named(volumes, name) ?? {};
+        return movingTo && !movingTo.isPreparing && !replacement;
+      });
     const wasStopping = this.#stage === "stopping";
     const hasMoved = before !== undefined && before !== this.#holder;
     if (isStopping === wasStopping && !hasMoved) return;

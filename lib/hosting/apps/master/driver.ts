@@ -362,9 +362,10 @@ export class Driver {
     }
     const tidied = withoutObsoleteRedirect(record, this.#dependencies.table.copy.apps);
     if (tidied !== record) return await this.write(record, tidied);
-    const withStandby = this.standbys.step(record);
-    if (withStandby !== record) return await this.write(record, this.placer.step(withStandby));
+    // A move that is being prepared must end before a standby's promotion changes its source.
     const moved = this.#moves.step(record, (id) => this.roster.host(id));
+    const withStandby = moved === record ? this.standbys.step(record) : record;
+    if (withStandby !== record) return await this.write(record, this.placer.step(withStandby));
     const settled = this.placer.step(settle(this.copies.step(moved), this.#surroundings(record)));
     if (settled !== record) return await this.write(record, settled);
     if (movingVolume(record) !== undefined || this.standbys.holdsRollouts(record)) return;

@@ -151,6 +151,8 @@ export interface VolumeView {
   readonly pastFailover?: StandbyFailover;
   /** The name of the member that it is being moved to. */
   readonly movingTo?: string;
+  /** Set while the programs still run during that move: what their stop is waiting for. */
+  readonly moveAwaits?: "copy" | "commands";
   /** Why the last move failed. */
   readonly moveFailure?: string;
   /** When a backup last replaced its files, in Unix milliseconds. */
@@ -181,7 +183,7 @@ export function volumeLacking(
   // A busy member may have missed the survey.
   const mayUse = (copy: VolumeCopyView) =>
     copy.member.id === member && (copy.state === "current" || copy.state === "away");
-  return volumes.find(({ kind, path, copies, movingTo }) =>
-    path !== null && kind !== "perMember" && (movingTo !== undefined || !copies.some(mayUse))
+  return volumes.find(({ kind, path, copies, movingTo, moveAwaits }) =>
+    path !== null && kind !== "perMember" && ((movingTo && !moveAwaits) || !copies.some(mayUse))
   );
 }

@@ -18,6 +18,8 @@ export const VOLUME_SIZE_MS = 10_000;
 export const SIZE_REST_FACTOR = 100;
 /** Milliseconds without progress until a move fails: programs stop, and the last sync ends. */
 export const MOVE_IDLE_MS = 600_000;
+/** Milliseconds of a move's round after which programs may stop: their own start takes longer. */
+export const SHORT_ROUND_MS = 1_000;
 /** Milliseconds between checks that a volume's programs have stopped: it adds to the downtime. */
 export const MOVE_POLL_MS = 100;
 /** Entries that are compared to see whether a first start wrote any: each is a system call. */

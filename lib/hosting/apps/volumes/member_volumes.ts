@@ -137,7 +137,7 @@ export class MemberVolumes {
     const unusable = (why: string) => new UnusableVolume(place.name, why);
     if (record.replacement?.conversion !== undefined) throw unusable("is being converted");
     if (record.replacement !== undefined) throw unusable("is being restored");
-    if (movingTo !== undefined) throw unusable(`is being moved to ${movingTo.name}`);
+    if (movingTo && !movingTo.isPreparing) throw unusable(`is being moved to ${movingTo.name}`);
     if (record.copies?.needsAdoption) throw unusable("waits for muster volume adopt");
     const isHere = record.copies ? copyOf(record, this.#self) : holder?.id === this.#self;
     if (!isHere) {

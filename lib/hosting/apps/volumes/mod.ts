@@ -4,9 +4,10 @@
  *
  * An application's record names each volume's id, epoch and holder, and a marker on disk has an id
  * and an epoch too. A process starts only on the holder, with the same id, and a marker whose epoch
- * is not ahead of the record's. A move uses the epoch as a fencing token:
+ * is not ahead of the record's. A move is *prepared* with rounds, which the holder sends to the
+ * target while the programs run. It then raises the epoch to e, and uses that as a fencing token:
  *
- *     record e: moving ─► source marked e, programs stop ─► copy marked e+1 ─► record e+2: holder
+ *     record e ─► source marked e, programs stop ─► last round, marked e+1 ─► record e+2: holder
  *
  * A restore is a move whose copy is on the target already. Since that may be the holder, the record
  * says `isDecided` before the copies change places, and from then on the move can only go forward.
@@ -37,7 +38,7 @@
  * @module
  */
 export * from "./first_start.ts";
-export { KEPT_VOLUMES, PREVIOUS_COPIES, VOLUME_VIEW_MS } from "./limits.ts";
+export { KEPT_VOLUMES, PREVIOUS_COPIES, SHORT_ROUND_MS, VOLUME_VIEW_MS } from "./limits.ts";
 export { MemberVolumes, UnusableVolume } from "./member_volumes.ts";
 export type {
   Copy,

@@ -23,8 +23,12 @@ import { markerOf } from "./rules.ts";
 interface Attempt {
   readonly key: string;
   readonly abort: AbortController;
-  /** When a chunk last passed. A stream does not time out while its reader is stuck. */
+  /** When a member last reported progress. */
   progressAt: Millis;
+  /** Set once the source has so little left to send that its programs may stop. */
+  canStop?: boolean;
+  /** Resolves once the record says that they must. */
+  readonly stopping: PromiseWithResolvers<void>;
   /** The last error of a step that is repeated. */
   problem?: string;
   /** Set once a replacement is in place: whether its files have an image's users. */
@@ -45,11 +49,18 @@ export function withVolume(record: AppRecord, name: string, volume: VolumeRecord
 /** Ends a move. Its epoch marks the source and the next the new copy, so the holder's is above. */
 export function afterMove(moving: VolumeRecord, failure?: string): VolumeRecord {
   const { movingTo, replacement: _replacement, ...volume } = moving;
-  const ended = { ...volume, epoch: volume.epoch + 2 };
+  // A preparation marks nothing, and a new epoch would end a standby's generation.
+  const ended = { ...volume, epoch: volume.epoch + (movingTo?.isPreparing ? 0 : 2) };
   if (failure !== undefined) return { ...ended, moveFailure: shortened(failure) };
   const holder = movingTo as NamedMember;
   const copies = volume.copies && newGeneration(volume.copies.wanted, holder, volume.epoch + 1);
   return { ...ended, holder, ...copies && { copies } };
+}
+
+/** A move's record from when its programs must stop. */
+function stopped(volume: VolumeRecord): VolumeRecord {
+  const { isPreparing, ...movingTo } = volume.movingTo as NonNullable<VolumeRecord["movingTo"]>;
+  return isPreparing ? { ...volume, movingTo, epoch: volume.epoch + 1 } : volume;
 }
 
 /** The member whose programs must stop first. A new generation shuts the other copies out. */
@@ -63,24 +74,21 @@ function shortened(error: string): string {
   return firstWords(error, VOLUME_ERROR_CHARACTERS);
 }
 
-/**
- * Carries out the moves that the records ask for. The files pass through the master, so that no
- * member has to trust one that may not vote. The next master starts the copy again.
- */
+/** Carries out the moves that the records ask for. The next master starts the copy again. */
 export class Moves {
   readonly #clock: Clock;
   readonly #calls: MemberCalls;
   readonly #over: AbortSignal;
-  readonly #ended: () => void;
+  readonly #wake: () => void;
   /** By application. */
   readonly #attempts = new Map<string, Attempt>();
 
-  /** Works until `over` aborts. `ended` asks for another `step`. */
-  constructor(clock: Clock, calls: MemberCalls, over: AbortSignal, ended: () => void) {
+  /** Works until `over` aborts. `wake` asks for another `step`. */
+  constructor(clock: Clock, calls: MemberCalls, over: AbortSignal, wake: () => void) {
     this.#clock = clock;
     this.#calls = calls;
     this.#over = over;
-    this.#ended = ended;
+    this.#wake = wake;
   }
 
   /**
@@ -93,15 +101,15 @@ export class Moves {
     hostOf: (member: NodeId) => { readonly isPresent: boolean } | undefined,
   ): AppRecord {
     const [name = "", volume] = movingVolume(record) ?? [];
-    const key = `${name} ${volume?.id} ${volume?.epoch} ${volume?.replacement?.isDecided}`;
+    const { id, epoch, movingTo, replacement } = volume ? stopped(volume) : {};
+    const key = `${name} ${id} ${epoch} ${movingTo?.id} ${replacement?.isDecided}`;
     if (this.#attempts.get(record.name)?.key !== key) {
       this.#attempts.get(record.name)?.abort.abort();
       this.#attempts.delete(record.name);
     }
     if (volume === undefined) return record;
-    const { movingTo, replacement } = volume;
-    const { outcome, progressAt, problem, hasImageUsers } = this.#attempts.get(record.name) ??
-      this.#start(key, { app: record.name, name }, volume);
+    const { outcome, progressAt, problem, hasImageUsers, canStop, stopping } =
+      this.#attempts.get(record.name) ?? this.#start(key, { app: record.name, name }, volume);
     const idleMs = this.#clock.now() - progressAt;
     const away = [sourceOf(volume), movingTo].find((each) => each && !hostOf(each.id)?.isPresent);
     const failure = replacement?.isDecided
@@ -111,6 +119,12 @@ export class Moves {
       ? `${away.name} is down or silent`
       : idleMs > MOVE_IDLE_MS && "the copy is stuck";
     const result = outcome ?? (failure && { failure });
+    if (!volume.movingTo?.isPreparing) stopping.resolve();
+    else if (record.standby?.takeover || record.standby?.handover) {
+      return withVolume(record, name, afterMove(volume, "its standby is taking over"));
+    } else if (result ? result.failure === undefined : canStop) {
+      return withVolume(record, name, stopped(volume));
+    }
     if (result) return withVolume(record, name, this.#after(volume, result.failure, hasImageUsers));
     if (!problem || !replacement || replacement.problem || idleMs <= MEMBER_SILENT_MS) {
       return record;
@@ -137,15 +151,20 @@ export class Moves {
   }
 
   #start(key: string, place: VolumePlace, volume: VolumeRecord): Attempt {
-    const attempt: Attempt = { key, abort: new AbortController(), progressAt: this.#clock.now() };
+    const attempt: Attempt = {
+      key,
+      abort: new AbortController(),
+      progressAt: this.#clock.now(),
+      stopping: Promise.withResolvers(),
+    };
     this.#attempts.set(place.app, attempt);
     const signal = AbortSignal.any([attempt.abort.signal, this.#over]);
     const work = volume.replacement === undefined
-      ? this.#copy(place, volume, attempt, signal)
+      ? this.#copy(place, stopped(volume), attempt, signal)
       : this.#replace(place, volume, volume.replacement, attempt, signal);
     void work.then(() => ({}), (error) => ({ failure: messageOf(error) })).then((outcome) => {
       if (!signal.aborted) attempt.outcome = outcome;
-      this.#ended();
+      this.#wake();
     });
     return attempt;
   }
@@ -191,20 +210,29 @@ export class Moves {
     attempt: Attempt,
     signal: AbortSignal,
   ): Promise<void> {
-    const open = (member: NamedMember | undefined, op: "send" | "receive", epoch: number): Stream =>
-      this.#open(member, { op, app, name, marker: { ...markerOf(volume), epoch } }, signal);
-    await using source = open(volume.holder, "send", volume.epoch);
-    await using target = open(volume.movingTo, "receive", volume.epoch + 1);
-    const relay = async () => {
-      // Its result says why the target takes no more.
-      for await (const chunk of source) {
-        await target.send(chunk).catch(() => target.result);
+    const { holder, movingTo } = volume as Required<VolumeRecord>;
+    const request = { app, name, marker: markerOf(volume) };
+    const marker = { ...request.marker, epoch: volume.epoch + 1 };
+    const receive = { op: "receive", ...request, marker, peer: holder.id } as const;
+    await using target = this.#open(movingTo, receive, signal);
+    const { done: hasCopy, value: grant } = await target[Symbol.asyncIterator]().next();
+    if (hasCopy) return void await target.result;
+    const send = { op: "send", ...request, peer: movingTo.id, grant: String(grant) } as const;
+    await using source = this.#open(holder, send, signal);
+    const follow = async () => {
+      for await (const canStop of source) {
         attempt.progressAt = this.#clock.now();
+        if (canStop !== true) continue;
+        attempt.canStop = true;
+        this.#wake();
+        await attempt.stopping.promise;
+        source.end();
       }
+      await source.result;
       target.end();
       await target.result;
     };
-    await Promise.race([target.result, relay()]);
+    await Promise.race([target.result, follow()]);
   }
 
   #open(member: NamedMember | undefined, body: VolumeRequest, signal: AbortSignal): Stream {

@@ -9,6 +9,7 @@ import {
   sleep,
 } from "../../../base/core/mod.ts";
 import type { NodeContext } from "../../../base/part/mod.ts";
+import { MOVE_NEEDS_UPGRADE } from "../../../base/previous_release/mod.ts";
 import type { ServedCall } from "../../../base/rpc/mod.ts";
 import { ChunkWriter } from "../../../base/streams/mod.ts";
 import { setupStateOf } from "./first_start.ts";
@@ -19,14 +20,7 @@ import type { VolumeRequest } from "../data_services.ts";
 import { previousOf } from "./previous.ts";
 import { discardConverted, replaceCopy, stageRestored } from "./replacement.ts";
 import type { Marker } from "./rules.ts";
-import {
-  convertFiles,
-  diskUsage,
-  hasFilesOutsidePool,
-  receiveArchive,
-  sendArchive,
-  type ToolSetting,
-} from "./tools.ts";
+import { convertFiles, diskUsage, hasFilesOutsidePool, type ToolSetting } from "./tools.ts";
 import { isBrokenDisk } from "./volume_disk.ts";
 
 /** What may have a volume's files open on this member, in order of precedence. */
@@ -41,6 +35,22 @@ export interface VolumeUsers {
   /** The distinct `UID:GID` of a volume's writers, if they run in an image with one user. */
   ownersOf(place: VolumePlace, signal: AbortSignal): Promise<string[]>;
 }
+
+/** @internal A member's end of the master's stream for a move. */
+export interface MasterStream {
+  readonly incoming: AsyncIterable<Json>;
+  readonly signal: AbortSignal;
+  write(chunk: Json): Promise<void> | void;
+}
+
+/** @internal Copies the files of moves: see `../standby/member/transfers.ts`. */
+export type VolumeTransfers = {
+  [Op in "send" | "receive"]: (
+    request: VolumeRequest<Op>,
+    master: MasterStream,
+    beforeLastStep: () => Promise<void>,
+  ) => Promise<void>;
+};
 
 type VolumeReply = Inventory | string[] | string | boolean | null;
 
@@ -58,6 +68,7 @@ export class VolumeService {
   readonly #processes: Processes;
   readonly #volumes: MemberVolumes;
   readonly #users: VolumeUsers;
+  readonly #transfers: VolumeTransfers;
   readonly #over = new AbortController();
   readonly #running = new Set<Promise<unknown>>();
   /** By directory. */
@@ -70,11 +81,13 @@ export class VolumeService {
     processes: Processes,
     volumes: MemberVolumes,
     users: VolumeUsers,
+    transfers: VolumeTransfers,
   ) {
     this.#node = node;
     this.#processes = processes;
     this.#volumes = volumes;
     this.#users = users;
+    this.#transfers = transfers;
   }
 
   /** @internal Serves a request of a member that may vote. */
@@ -142,10 +155,13 @@ export class VolumeService {
     }
     if (pipe === undefined) throw new Error("a move needs a stream");
     pipe.onClose(onAbort(signal, () => pipe.fail(ClusterError.from(signal.reason))));
-    if (request.op === "receive") return await this.#receive(request, incoming, signal);
     const writer = new ChunkWriter(pipe, pipe.output);
     if (request.op === "convert") return await this.#convert(request, writer, signal);
-    await this.#send(request, writer, signal);
+    if (request.peer === undefined) throw new Error(MOVE_NEEDS_UPGRADE);
+    const master = { incoming, signal, write: writer.write.bind(writer) };
+    const makeWay = () => changes.run(() => this.#setOldCopyAside(request));
+    if (request.op === "receive") await this.#transfers.receive(request, master, makeWay);
+    else await this.#transfers.send(request, master, () => this.#release(request, signal));
   }
 
   /** Creates an empty copy. A repeated request succeeds as long as the directory is still empty. */
@@ -184,19 +200,13 @@ export class VolumeService {
     return message;
   }
 
-  #setting(
-    directory: string,
-    hasImageUsers: boolean | undefined,
-    signal: AbortSignal,
-  ): ToolSetting {
-    const isIsolated = this.#volumes.disk.files.confinedTo !== undefined;
-    return { processes: this.#processes, isIsolated, hasImageUsers, directory, signal };
-  }
-
   /** Where a tool works on a copy's files. */
   async #settingOf(place: VolumePlace, signal: AbortSignal): Promise<ToolSetting> {
     const { disk } = this.#volumes;
-    return this.#setting(disk.directoryOf(place), await disk.hasImageUsers(place), signal);
+    const directory = disk.directoryOf(place);
+    const isIsolated = disk.files.confinedTo !== undefined;
+    const hasImageUsers = await disk.hasImageUsers(place);
+    return { processes: this.#processes, isIsolated, hasImageUsers, directory, signal };
   }
 
   async #list(
@@ -337,29 +347,6 @@ export class VolumeService {
     while (this.#users.useOf(request) !== undefined) await wait();
   }
 
-  async #send(request: Marked, writer: ChunkWriter, signal: AbortSignal): Promise<void> {
-    await this.#release(request, signal);
-    const setting = await this.#settingOf(request, signal);
-    // The receiver goes by the request, and must not drop the owners.
-    if (setting.hasImageUsers !== (request.marker.hasImageUsers === true)) {
-      throw new Error('its copy is for another "users" than its record');
-    }
-    await sendArchive(setting, (chunk) => writer.write(chunk));
-  }
-
-  async #receive(request: Marked, chunks: AsyncIterable<Json>, signal: AbortSignal): Promise<void> {
-    const { disk } = this.#volumes;
-    const { id, epoch } = request.marker;
-    const found = await disk.find(request);
-    // An earlier master has completed the copy, but not recorded that.
-    if (found?.marker?.id === id && found.marker.epoch >= epoch) return;
-    await disk.create(request, request.marker, async (directory) => {
-      const setting = this.#setting(directory, request.marker.hasImageUsers, signal);
-      await receiveArchive(setting, chunks, (bytes) => this.#checkRoom(directory, bytes));
-      await this.#volumes.changes.run(() => this.#setOldCopyAside(request));
-    });
-  }
-
   /** Finds out before the programs stop whether the converted copies fit. */
   async #planConversion(place: VolumePlace, bytes: number, signal: AbortSignal): Promise<string[]> {
     const { disk } = this.#volumes;
@@ -386,7 +373,9 @@ export class VolumeService {
       scratch.path,
       request,
       async (bytes) => {
-        this.#checkRoom(scratch.path, bytes);
+        if (bytes > (disk.files.room(scratch.path) ?? Infinity)) {
+          throw new Error("its disk is full");
+        }
         await progress.write(bytes);
       },
     );
@@ -394,11 +383,6 @@ export class VolumeService {
       signal.throwIfAborted();
       return stageRestored(disk, request, request.copy, scratch.path, request.users === "image");
     });
-  }
-
-  #checkRoom(directory: string, bytes: number): void {
-    const room = this.#volumes.disk.files.room(directory) ?? Infinity;
-    if (bytes > room) throw new Error("its disk is full");
   }
 
   /** A move that ends late must not displace a copy that has been adopted or received since. */

@@ -2,18 +2,14 @@
  * Copies and measures directories with `tar` and `du`. They keep times, hard links, sparse files
  * and names that are not UTF-8, and a million files cost the node no time or memory.
  */
-import { createHash } from "node:crypto";
 import {
   type ImageUser,
-  isJsonObject,
-  type Json,
   lastWords,
   MOUNT_POINT_MODES,
   onAbort,
   type Processes,
   type ProgramStart,
 } from "../../../base/core/mod.ts";
-import { base64Pieces } from "../protocol/mod.ts";
 import type { Conversion } from "../records.ts";
 import { VOLUME_ERROR_CHARACTERS } from "./limits.ts";
 
@@ -42,55 +38,6 @@ export interface ToolStreams {
 }
 
 /**
- * Sends an archive in base64, and then `{sha256}` if it is complete.
- *
- * @param changes options of `tar` that change what it says about the files.
- */
-export async function sendArchive(
-  setting: ToolSetting,
-  send: (chunk: Json) => Promise<void> | void,
-  changes: readonly string[] = [],
-): Promise<void> {
-  const hash = createHash("sha256");
-  // The names in the host's `/etc/passwd` mean nothing to an image.
-  const owners = setting.hasImageUsers ? ["--numeric-owner"] : [];
-  await run(setting, ["tar", "-cSf", "-", "--format=pax", ...owners, ...changes, "."], {
-    async output(bytes) {
-      hash.update(bytes);
-      for (const piece of base64Pieces(bytes)) await send(piece);
-    },
-  });
-  await send({ sha256: hash.digest("hex") });
-}
-
-/**
- * Unpacks what `sendArchive` sends into an empty directory, durably.
- *
- * @param checkRoom throws unless that many more bytes fit.
- */
-export async function receiveArchive(
-  setting: ToolSetting,
-  chunks: AsyncIterable<Json>,
-  checkRoom: (bytes: number) => Promise<void> | void,
-): Promise<void> {
-  // `tar` accepts an archive that is cut off between two files.
-  async function* verified(): AsyncGenerator<Uint8Array> {
-    const hash = createHash("sha256");
-    for await (const chunk of chunks) {
-      if (isJsonObject(chunk) && chunk["sha256"] === hash.digest("hex")) return;
-      if (typeof chunk !== "string") break;
-      const bytes = Uint8Array.fromBase64(chunk);
-      await checkRoom(bytes.length);
-      hash.update(bytes);
-      yield bytes;
-    }
-    throw new Error("the copy arrived incomplete or corrupted");
-  }
-  await run(setting, ["tar", "-xpf", "-", ...unpackedOwners(setting)], { input: verified() });
-  await syncFiles(setting);
-}
-
-/**
  * Copies a directory's files into the empty directory `to`, durably, and gives them one owner.
  * Unlike `chown`, an archive keeps setuid bits, and lets `checkRoom` see each piece.
  */
@@ -106,24 +53,24 @@ export async function convertFiles(
   const ended = new AbortController();
   const signal = AbortSignal.any([from.signal, ended.signal]);
   const setting = { ...from, hasImageUsers: true, signal };
-  const { readable, writable } = new TransformStream<Json, Json>();
+  const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>({
+    transform: (bytes, queue) => checkRoom(bytes.length).then(() => queue.enqueue(bytes)),
+  });
   const writer = writable.getWriter();
-  const sending = sendArchive(setting, (chunk) => writer.write(chunk), changes)
-    .catch((error) => writer.abort(error));
+  const pack = ["tar", "-cSf", "-", "--format=pax", "--numeric-owner", ...changes, "."];
+  // `tar` accepts an archive that is cut off between two files, so a failure must end in an error.
+  const sending = run(setting, pack, { output: (bytes) => writer.write(bytes) })
+    .then(() => writer.close(), (error) => writer.abort(error)).catch(() => {});
   try {
-    await receiveArchive({ ...setting, directory: to }, readable, checkRoom);
+    const unpack = ["tar", "-xpf", "-", "--same-owner", "--numeric-owner"];
+    await run({ ...setting, directory: to }, unpack, { input: readable });
+    await syncFiles({ ...setting, directory: to });
   } finally {
     ended.abort();
     // A sender that waits for the receiver must not wait for ever.
     await readable.cancel().catch(() => {});
     await sending;
   }
-}
-
-function unpackedOwners({ isIsolated, hasImageUsers }: ToolSetting): string[] {
-  if (hasImageUsers) return ["--same-owner", "--numeric-owner"];
-  // Outside the pool, a sandbox has only one user.
-  return isIsolated ? ["--no-same-owner"] : [];
 }
 
 /** Whether the pool's root cannot write a top-level file, whose owner is then not in the pool. */

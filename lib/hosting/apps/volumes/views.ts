@@ -44,6 +44,7 @@ export function volumeViews(
     const copies = copiesOf(place, volume, hosts, placed);
     const { kind = "single", holder, movingTo, moveFailure, restoredAt, replacement } = volume ??
       {};
+    const hasCommands = copyOn(hosts.find(({ id }) => id === holder?.id), place)?.hasCommands;
     const home = movingTo ?? holder;
     const host = eligible.find(({ id }) => id === home?.id);
     const program = live && host && strandedProgram(live, host);
@@ -71,6 +72,7 @@ export function volumeViews(
       copies,
       ...previousCopies.length > 0 && { previousCopies },
       ...movingTo && { movingTo: movingTo.name },
+      ...movingTo?.isPreparing && { moveAwaits: hasCommands ? "commands" : "copy" },
       ...moveFailure && { moveFailure },
       ...restoredAt && { restoredAt },
       ...volume?.moved && volume.moved.epoch === volume.epoch && { movedAt: volume.moved.at },

@@ -457,7 +457,15 @@ export class VolumeDisk {
   /** Likewise, `copies` beside a volume's files. */
   scratch(place: VolumePlace): Promise<Scratch>;
   async scratch(place?: VolumePlace): Promise<Scratch> {
-    const path = place ? `${this.homeOf(place)}/copies` : await this.#temporary();
+    return await this.#scratchAt(place ? `${this.homeOf(place)}/copies` : await this.#temporary());
+  }
+
+  /** Likewise, for small files on the node's own disk, since the volumes' may be read-only. */
+  scratchOutside(): Promise<Scratch> {
+    return this.#scratchAt(`${posix.dirname(this.#root)}/apps/.tmp/${this.#ports.ids.next()}`);
+  }
+
+  async #scratchAt(path: string): Promise<Scratch> {
     await this.files.remove(path);
     await this.files.createDirectory(path, 0o700);
     return { path, [Symbol.asyncDispose]: () => this.files.remove(path).catch(() => {}) };

@@ -13,18 +13,8 @@ import {
   UnusableVolume,
   VolumeDisk,
 } from "../../../../lib/hosting/apps/volumes/mod.ts";
-import {
-  diskUsage,
-  receiveArchive,
-  sendArchive,
-} from "../../../../lib/hosting/apps/volumes/tools.ts";
-import type {
-  FileSystem,
-  Isolation,
-  Json,
-  NodeId,
-  Processes,
-} from "../../../../lib/base/core/mod.ts";
+import { diskUsage } from "../../../../lib/hosting/apps/volumes/tools.ts";
+import type { FileSystem, Isolation, NodeId, Processes } from "../../../../lib/base/core/mod.ts";
 import { SYSTEM_FILES } from "../../../../lib/base/io/disk/mod.ts";
 import { SystemClock } from "../../../../lib/base/io/mod.ts";
 import { SystemProcesses } from "../../../../lib/base/io/processes/mod.ts";
@@ -226,28 +216,6 @@ test("a source is refused if a program could redirect it, or reach the node's da
   machine.sh("mkdir release");
   await assertRejects(() => check("/volume", "release"), UnusableVolume, "another volume");
   await check("/volume/inner", "release");
-});
-
-test("a volume moves through sandboxes with its links, pipes and odd names", async (machine) => {
-  const { top, processes } = machine;
-  const { signal } = new AbortController();
-  const setting = (name: string) => ({
-    processes,
-    signal,
-    isIsolated: true,
-    directory: `${top}/${name}`,
-  });
-  machine.sh(
-    `mkdir copy; cd volume; ln -s $OUT out; mkfifo pipe; truncate -s 1G "$(printf '\\377')"`,
-  );
-  machine.sh("mkdir -p volume/ro/sub; touch volume/ro/sub/file; chmod -R a-w volume/ro");
-  const chunks: Json[] = [];
-  await sendArchive(setting("volume"), (chunk) => void chunks.push(chunk));
-  await receiveArchive(setting("copy"), ReadableStream.from(chunks), () => {});
-  assertEquals(machine.sh("ls -lb copy"), machine.sh("ls -lb volume"));
-  assertEquals(machine.sh("cd copy; ls -lR ro"), machine.sh("cd volume; ls -lR ro"));
-  machine.sh("chmod -R u+w copy/ro volume/ro");
-  assert((await diskUsage(setting("copy")) ?? Infinity) < 2 ** 20);
 });
 
 test("measuring a deleted or lost volume does not bring it back empty", async (machine) => {

@@ -34,3 +34,22 @@ Deno.test("clients wait from a handover's stop or a promotion, until the start t
   }
   assertEquals(timers.size, 0);
 });
+
+Deno.test("without a standby, clients wait only once a move stops the programs", () => {
+  let current: Move | undefined;
+  const workers = { setMove: (_: string, move?: Move) => Promise.resolve(current = move) };
+  const clock = { setTimer: () => ({ cancel() {} }) };
+  const move = new AppMove("shop", { workers, node: { ports: { clock } } } as never);
+  const run = { release: { application: { ...application, volumes: { files: { path: "f" } } } } };
+  const events = [
+    { what: "a restore", volumes: { files: { movingTo: {}, replacement: {} } } },
+    { what: "a move of an unused volume", volumes: { former: { movingTo: {} } } },
+    { what: "the programs still run", volumes: { files: { movingTo: { isPreparing: true } } } },
+    { what: "they stop", volumes: { files: { movingTo: {} } }, stage: "stopping" },
+    { what: "the move ends", volumes: { files: {} }, stage: "starting" },
+  ];
+  for (const { what, volumes, stage } of events) {
+    move.record({ run, volumes } as never);
+    assertEquals(current?.stage, stage, what);
+  }
+});

@@ -8,6 +8,7 @@ import { startProgram } from "../../../support/cli_harness.ts";
 import { dial, exchange } from "../../../support/echo_server.ts";
 import { freePorts } from "../../../support/free_ports.ts";
 import { inFolder } from "../../../support/in_folder.ts";
+import { outputOf } from "../../../support/output_of.ts";
 import { secondsUntil } from "../../../support/polling.ts";
 import { ProcessCluster } from "../../../support/process_cluster.ts";
 import { NEEDS_RSYNC } from "./rounds/pair.ts";
@@ -15,6 +16,23 @@ import { NEEDS_RSYNC } from "./rounds/pair.ts";
 const PATIENCE_MS = 120_000;
 /** Each client's pause between writes, which leaves the cluster some CPU time. */
 const PACE_MS = 40;
+
+const ODD_FILES =
+  `mkdir odd; cd odd; ln -s /etc out; mkfifo pipe; truncate -s 9M "$(printf '\\377')"
+  mkdir -p ro/sub; touch ro/sub/file; chmod -R a-w ro`;
+/** At its first start it writes through a mapping, which changes no time and makes no event. */
+const MAPPER = `import mmap, os, signal, time
+if os.path.exists("files/mapped"): signal.pause()
+with open("files/mapped", "w+b") as file:
+    file.truncate(4)
+    page = mmap.mmap(file.fileno(), 4)
+def stop(*_):
+    page[:] = b"last"
+    os._exit(0)
+signal.signal(signal.SIGTERM, stop)
+while True:
+    page[:] = b"busy"
+    time.sleep(0.005)`;
 
 /** Sends a line to the journal, and returns the answer: the same line, if it was written. */
 type Writer = (line: string) => Promise<unknown>;
@@ -59,6 +77,15 @@ function writeJournal(directory: string, httpPort: number, tcpPort: number): voi
   Deno.writeTextFileSync(`${directory}/services.json`, JSON.stringify(file));
 }
 
+/** Takes the standby from that application, and adds `MAPPER`. */
+function removeStandby(directory: string): void {
+  const path = `${directory}/services.json`;
+  const { standby: _standby, ...file } = JSON.parse(Deno.readTextFileSync(path));
+  file.programs.web.http.forward = true;
+  file.programs.mapper = { command: ["python3", "-c", MAPPER], protocol: "none", minHealthyMs: 0 };
+  Deno.writeTextFileSync(path, JSON.stringify(file));
+}
+
 /** Keeps all writers busy during `work`. None may fail. Returns the acknowledged lines. */
 async function underLoad(
   writers: ReadonlyMap<string, Writer>,
@@ -82,7 +109,7 @@ async function underLoad(
 }
 
 Deno.test(
-  "a drain and a move through the standby fail no client, and lose no write",
+  "a drain, and a move with or without a standby, fail no client, and lose no write",
   NEEDS_RSYNC,
   () =>
     inFolder(async (folder) => {
@@ -124,7 +151,25 @@ Deno.test(
       );
       assertEquals(await holder(), first);
 
+      removeStandby(`${folder}/journal`);
+      await muster(`deploy ${folder}/journal`);
+      const target = first === "n1" ? "n2" : "n1";
+      const volumes = `${folder}/${target}/volumes`;
+      const files = `${folder}/${first}/volumes/journal/files/data`;
+      await outputOf(["sh", "-c", ODD_FILES], files);
+      const odd = await outputOf(["ls", "-lbR", "odd"], files);
+      const withoutStandby = await underLoad(
+        writers,
+        () => muster(`volume move journal/files ${target}`),
+      );
+      assertEquals(await holder(), target);
+      assertEquals(Deno.readTextFileSync(`${volumes}/journal/files/data/mapped`), "last");
+      assertEquals(await outputOf(["ls", "-lbR", "odd"], `${volumes}/journal/files/data`), odd);
+      const temporaries = [`${volumes}/.muster-tmp`, `${folder}/${first}/apps/.tmp`];
+      assertEquals(await outputOf(["find", ...temporaries, "-mindepth", "1"], "/"), "");
+      await outputOf(["chmod", "-R", "u+w", files, volumes], "/");
+
       const written: string[] = (await ask("127.0.0.1")).match(/[\da-f-]{36}/g) ?? [];
-      assertEquals(written.sort(), [...duringDrain, ...duringMove].sort());
+      assertEquals(written.sort(), [...duringDrain, ...duringMove, ...withoutStandby].sort());
     }),
 );

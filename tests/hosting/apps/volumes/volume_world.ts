@@ -1,11 +1,13 @@
 import { Buffer } from "node:buffer";
 import { assertEquals } from "@std/assert";
 import type { VolumeList } from "../../../../lib/hosting/apps/protocol/mod.ts";
+import { MemberStandbys } from "../../../../lib/hosting/apps/standby/member/mod.ts";
 import type { JsonObject, Processes } from "../../../../lib/base/core/mod.ts";
 import type { HostProcess } from "../../../support/simulation/mod.ts";
-import { DAEMON, DeployWorld } from "../deploy_world.ts";
+import { DAEMON, DeployWorld, inject } from "../deploy_world.ts";
+import * as simulatedRounds from "../standby/simulated_rounds.ts";
 
-/** How long `tar` takes, and `sync` after it. */
+/** How long the `tar` of a conversion takes, and `sync` after it. */
 export const COPY_MS = 1_000;
 
 /** The flags of a member that matches `fileOn(disk)`. */
@@ -27,8 +29,15 @@ export class VolumeWorld extends DeployWorld {
   readonly violations: string[] = [];
   /** What `du` prints for every directory. */
   kibibytes: number | undefined;
+  /** How long a command takes. */
+  commandMs = COPY_MS;
   /** Each run of the command `report`. */
   readonly reports: { machine: number; secrets: unknown }[] = [];
+  readonly #rounds = inject(
+    MemberStandbys.prototype,
+    "loadRounds",
+    () => () => Promise.resolve(simulatedRounds as never),
+  );
 
   /** Three voters, each with its own tag, and with the further flags that `flagsOf` returns. */
   static async start(
@@ -81,10 +90,15 @@ export class VolumeWorld extends DeployWorld {
     assertEquals(found, [[], expected, expected !== ""]);
   }
 
+  override [Symbol.dispose](): void {
+    this.#rounds[Symbol.dispose]();
+    super[Symbol.dispose]();
+  }
+
   /** Plays `tar`, whose archive is the counter. Any other command only takes time. */
   #tools(process: HostProcess): Pick<Processes, "startCommand"> {
     const files = this.machines.fileSystem(process.number);
-    const pause = () => new Promise<void>((done) => process.clock.setTimer(COPY_MS, done));
+    const pause = () => new Promise<void>((done) => process.clock.setTimer(this.commandMs, done));
     return {
       startCommand: ({ command: [tool, flags], cwd, secrets }, output) => {
         if (tool === "report") this.reports.push({ machine: process.number, secrets });

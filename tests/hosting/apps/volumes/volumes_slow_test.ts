@@ -4,7 +4,8 @@ import { type VolumeHost, volumeViews } from "../../../../lib/hosting/apps/volum
 import { randomBetween } from "../../../../lib/base/core/mod.ts";
 import { DESK } from "../../../cli/simulated_machines.ts";
 import { assertRun, DAEMON, DeployWorld } from "../deploy_world.ts";
-import { COPY_MS, fileOn, tagged, VolumeWorld } from "./volume_world.ts";
+import { ROUND_MS } from "../standby/simulated_rounds.ts";
+import { fileOn, tagged, VolumeWorld } from "./volume_world.ts";
 
 const [V1, V2] = [{ version: "v1" }, { version: "v2" }];
 
@@ -72,10 +73,14 @@ Deno.test("programs follow their volume without tags, and are never rescheduled"
   await world.counts("2:v1");
   assertRun(await plan("--volume-on", "node3"), 1, "muster volume move shop/files node3");
 
-  for (const machine of [4, 3]) {
-    await world.succeed("volume", "move", "shop/files", `node${machine}`);
-    await world.counts(`${machine}:v1`);
-  }
+  await world.succeed("volume", "move", "shop/files", "node4");
+  await world.counts("4:v1");
+  const back = () => world.run("volume", "move", "shop/files", "node3");
+  assertRun(await back(), 1, "node4 may not vote, so start node3 with --isolate");
+  await world.reboot(3, [...tagged(3), "--isolate"]);
+  await world.machines.pass(5_000);
+  assertRun(await back(), 0);
+  await world.counts("3:v1");
   assertRun(await world.deploy(V2, file), 0);
   assertEquals(world.ran("migrate", "v2"), [3]);
   const { members, problems } = await world.view();
@@ -197,7 +202,7 @@ Deno.test("existing files are imported, and an approved machine can hold them", 
   assertRun(await move(), 1, "--approve node4");
   assertRun(await world.deploy(V1, file(2), "--approve", "node4"), 0);
   world.machines.fileSystem(4).freeBytes = 0;
-  assertRun(await move(), 1, "node4 cannot receive the volume files: its disk is full");
+  assertRun(await move(), 1, "node4 cannot store it: its disk is full");
   world.machines.fileSystem(4).freeBytes = Infinity;
   await world.counts("2:v1");
 
@@ -307,7 +312,7 @@ Deno.test("a move loses no write, whoever is killed, frozen or cut off, and when
         const [victim, process] = [roles[role], world.process(roles[role])];
         const others = [1, 2, 3].filter((each) => each !== victim);
         const move = world.start(["volume", "move", "shop/files", `node${roles.target}`], DESK + 1);
-        await machines.pass(randomBetween(network.random, 0, 3 * COPY_MS));
+        await machines.pass(randomBetween(network.random, 0, 4 * ROUND_MS));
         if (fault === "kill") process.kill();
         else if (fault === "freeze") process.pause();
         else network.cuts.partition([[victim], fault === "cut" ? others : others.slice(1)]);

@@ -22,13 +22,12 @@ export const moveCommand: Command = {
     JSON_FLAG,
     { ...TIMEOUT_FLAG, summary: "stop waiting after this long; the move goes on (no limit)" },
   ],
-  details: "The application's programs are stopped meanwhile. They start on NODE if their " +
-    '"on" matches it, or where they were if the move fails. If they do not stay up on NODE, the ' +
-    "exit code is 1, and you can move the volume back. Old copies stay until you delete them. " +
-    "Ctrl-C does not stop a move. To cancel it, move the volume to the member that it comes " +
-    "from.\n" +
-    'With "standby", all volumes move together, and the programs stop only for the last changes. ' +
-    "No write is lost, and the member that they leave becomes the standby.",
+  details: "The files are copied while the programs run, and those stop only for the last " +
+    'changes. They start on NODE if their "on" matches it, or where they were if the move fails. ' +
+    "If they do not stay up on NODE, the exit code is 1, and you can move the volume back. Old " +
+    "copies stay until you delete them. Ctrl-C does not stop a move. To cancel it, move the " +
+    "volume to the member that it comes from.\n" +
+    'With "standby", all volumes move together, and the member that they leave becomes the standby.',
   examples: [["muster volume move shop/uploads grace", "waits until the programs run on grace"]],
   arguments: [2, 2],
   async run(args, context) {

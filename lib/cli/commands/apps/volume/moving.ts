@@ -9,6 +9,13 @@ import { MOVE_CHECK_MS, PROMOTION_SETTLE_MS, ROLLOUT_OUTAGE_MS } from "../limits
 import type { VolumeRun } from "./programs.ts";
 import { volumeOf } from "./arguments.ts";
 
+/** What a move does, by its view's `moveAwaits`. */
+const STEPS = {
+  copy: "Copying the files while the programs run",
+  commands: "Copying the files, and waiting for a command or cron run to end",
+  stop: "Stopping the programs, and copying the last changes",
+};
+
 /** The list once a volume, by default the first argument, is no longer being moved. */
 export async function afterMove(
   { session, args, context, endAt }: VolumeRun,
@@ -17,7 +24,13 @@ export async function afterMove(
 ): Promise<VolumeList> {
   const { clock } = context.ports();
   const { app } = volumeOf(args);
-  while (list.volumes.some(({ name, movingTo }) => name === volume && movingTo !== undefined)) {
+  let shown: keyof typeof STEPS = "stop";
+  while (true) {
+    const { movingTo, moveAwaits = "stop" } = list.volumes.find(({ name }) => name === volume) ??
+      {};
+    if (movingTo === undefined) break;
+    if (moveAwaits !== shown) session.say(STEPS[moveAwaits]);
+    shown = moveAwaits;
     if (clock.now() >= endAt) {
       throw new ClusterError("TIMEOUT", `The move goes on: see muster volume list ${app}`);
     }

@@ -70,7 +70,9 @@ export async function convertNext(
   for (const [name, volume] of pending) {
     const refuse = (why: string) => refusal(app, name, why);
     const holder = await requests.checkCopyable(record, name, volume, hosts, refuse);
-    bytes += copyOn(holder, { app, name })?.bytes ?? 0;
+    const copy = copyOn(holder, { app, name });
+    if (copy?.hasCommands) throw refuse(`a command or cron run is using it on ${holder.name}`);
+    bytes += copy?.bytes ?? 0;
     owners.push(await planOn(dependencies, holder, { name, bytes }, request));
   }
   const [name, volume] = next;

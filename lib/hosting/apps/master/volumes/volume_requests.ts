@@ -146,8 +146,8 @@ export class VolumeRequests {
       throw refuse(`it is being restored on ${movingTo?.name}: start that member, or remove it`);
     }
     if (from !== undefined && !volume.copies) throw refuse('--from is for a volume with "copies"');
-    // During a replacement, only the cancellation below is possible.
-    if (!volume.replacement && await moveByHandover(this.#driver, record, name, target)) {
+    // During a replacement or an ordinary move, only the cancellation below is possible.
+    if (!movingTo && await moveByHandover(this.#driver, record, name, target)) {
       return target.id;
     }
     if (volume.copies && !movingTo) {
@@ -170,6 +170,7 @@ export class VolumeRequests {
       return target.id;
     }
     checkQuiet(record);
+    await this.#dependencies.version.require(9, "A move");
     checkTarget(record, target);
     checkUserPool(target, { app, name }, volume);
     const report = this.#driver.roster.host(target.id)?.reports.find((each) => each.app === app);
@@ -182,10 +183,15 @@ export class VolumeRequests {
         `${target.name} still has release ${report.release}: see muster releases ${app}`,
       );
     }
-    await this.checkCopyable(record, name, volume, hosts, refuse);
+    const source = await this.checkCopyable(record, name, volume, hosts, refuse);
+    // The source of rounds directs the tools that receive them.
+    const needsSandbox = this.#dependencies.membership.isSecured && !source.isTrusted;
+    if (needsSandbox && !this.#driver.roster.host(target.id)?.isolates) {
+      throw refuse(`${source.name} may not vote, so start ${target.name} with --isolate`);
+    }
     checkExistingCopy(target, { app, name }, volume, refuse);
-    const moving = { holder, movingTo: { id: target.id, name: target.name } };
-    const next = { ...kept, ...moving, epoch: volume.epoch + 1 };
+    const preparing = { id: target.id, name: target.name, isPreparing: true } as const;
+    const next = { ...kept, holder, movingTo: preparing };
     await this.#driver.write(record, withVolume(record, name, next));
     return target.id;
   }
@@ -205,7 +211,6 @@ export class VolumeRequests {
       const advice = `see muster volume list ${record.name}`;
       throw refuse(`${volume.holder?.name} does not answer, or has lost it: ${advice}`);
     }
-    if (copy?.hasCommands) throw refuse(`a command or cron run is using it on ${holder.name}`);
     // The new copy would not say that its files are incomplete.
     const needsSetup = record.releases.some(({ application }) =>
       requiresFinishedSetup(application)

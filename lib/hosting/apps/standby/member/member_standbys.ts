@@ -12,6 +12,7 @@ import { generationOf } from "../rules/mod.ts";
 import type { AppContext, StandbyDependencies } from "./dependencies.ts";
 import { Holder } from "./holder.ts";
 import { LocalCopies } from "./local_copies.ts";
+import { Transfers } from "./transfers.ts";
 
 /**
  * One application's two roles on this member: `copies` as its standby, which receives *rounds*
@@ -25,6 +26,8 @@ interface Roles {
 
 /** This member's part in the standbys of all applications. It is idle until one has a standby. */
 export class MemberStandbys {
+  /** @internal Its part in moves, whose targets are temporary standbys. */
+  readonly transfers: Transfers;
   readonly #dependencies: StandbyDependencies;
   readonly #onAssigned = new Signal();
   readonly #over = new AbortController();
@@ -38,6 +41,7 @@ export class MemberStandbys {
   /** Does nothing before `assign`. */
   constructor(dependencies: StandbyDependencies) {
     this.#dependencies = dependencies;
+    this.transfers = new Transfers({ ...dependencies, loadRounds: () => this.loadRounds() });
   }
 
   /** Looks for the rounds of an earlier run, which the cluster may have forgotten since. */

@@ -13,6 +13,7 @@
  * | numbering and sending rounds to one standby        | `standby_link.ts`    |
  * | receiving rounds; promoting and setting aside      | `local_copies.ts`    |
  * | keeping the round before a harmful one             | `kept_rounds.ts`     |
+ * | the rounds of a move without a standby             | `transfers.ts`       |
  *
  * @module
  */

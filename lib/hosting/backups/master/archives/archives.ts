@@ -213,7 +213,7 @@ async function saveArchive(
 ): Promise<SavedArchive> {
   const { dependencies, voters } = session;
   const { holder, movingTo, copies } = volume;
-  if (movingTo) throw new Error(`it is being moved to ${movingTo.name}`);
+  if (movingTo && !movingTo.isPreparing) throw new Error(`it is being moved to ${movingTo.name}`);
   if (!archive || !copies?.hasBegun) throw new Error("it has no primary yet");
   const host = voters.find(({ id }) => id === holder?.id);
   if (host === undefined) throw new Error(`it is on ${holder?.name}, which is down or gone`);
