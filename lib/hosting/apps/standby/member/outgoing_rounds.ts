@@ -97,6 +97,8 @@ export class OutgoingRounds {
   /** Resolves once the standby has every change from before the call. Callers share rounds. */
   catchUp(): Promise<void> {
     return this.#awaited ??= this.#turn.run(async () => {
+      // A free turn starts this at once, before `#awaited` is assigned.
+      await Promise.resolve();
       this.#awaited = undefined;
       if (await this.#isCurrent() || await this.#attempt(true)) return;
       throw new Error(this.#failure?.message ?? "there is no standby");
