@@ -104,7 +104,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The asynchronous standby of {{ $labels.app }} would not take over"
+          summary: "The standby of {{ $labels.app }} would not take over"
           description: "See `muster volume list {{ $labels.app }}`"
       - alert: MusterSinglePointOfFailure
         expr: "max by (job, app, name) (max_over_time(muster_app_depends_on_member{effect=\"stops\"}[1m])) and on (job) count by (job, instance) (muster_member_up) > 1"

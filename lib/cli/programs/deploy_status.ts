@@ -29,7 +29,7 @@ export interface DeployStatus {
   readonly risks?: (RiskView & { readonly app: string })[];
   /** The replicated volumes in use, each named `APP/NAME`; absent if there are none. */
   readonly replicated?: (ReplicationView & { readonly volume: string })[];
-  /** The applications' asynchronous standbys; absent if there are none. */
+  /** The applications' standbys; absent if there are none. */
   readonly standbys?: (StandbyView & { readonly app: string })[];
   /** Absent if there are neither applications nor backups, or the master is unavailable. */
   readonly backups?: ShownBackups;

@@ -208,6 +208,10 @@ export const LEASE_SERVICE = singleService("muster.apps-lease", { from: "member"
       /** Set if the standby or the connection to it has failed. */
       isRemote: flag as Shape<true | undefined>,
     }),
+    /** With `wait`: `true` claims that the standby is in sync, and `false` asks to end that. */
+    isInSync: boolean,
+    /** The file that has lately made responses wait for long. */
+    slowFile: object({ path: message, bytes: integer(0) }),
     /** Set if the holder's files cannot be used. */
     loss: message as Shape<FilesLoss>,
   }),

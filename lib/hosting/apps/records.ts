@@ -176,8 +176,10 @@ export interface StandbyRecord {
   readonly barrier: number;
   /** Whether `member` has had a round. That also shows that all writers are under the lease. */
   readonly hasRound: boolean;
-  /** Whether `member` may be promoted without a command. */
+  /** Whether `member` has a round that is recent enough for a promotion without a command. */
   readonly isEligible: boolean;
+  /** Set while `member` has every change that was made before a released response. */
+  readonly isInSync?: true | undefined;
   /** Set from the start of `migrate` until a round has followed its end. */
   readonly migration?: "running" | "ended" | undefined;
   /** While it is set, no lease is granted. */

@@ -1,5 +1,5 @@
 /**
- * Reports *kept rounds*: the earlier files of a volume, which its standby (an asynchronous copy on
+ * Reports *kept rounds*: the earlier files of a volume, which its standby (a second copy on
  * another member) has set aside because the volume was emptied or its host crashed.
  */
 import { type AppView, keptRoundsOf, timeOfCopyId } from "../../hosting/apps/protocol/mod.ts";

@@ -1,6 +1,6 @@
 /**
- * Finds the problems and events of an application's *standby*: the asynchronous copy of its
- * volumes. The *holder*, the member that has the volumes in use, sends it the files in *rounds*.
+ * Finds the problems and events of an application's *standby*: the second copy of its volumes.
+ * The *holder*, the member that has the volumes in use, sends it the files in *rounds*.
  */
 import {
   type AppView,
@@ -37,7 +37,7 @@ export function* standbyFaults(app: AppView, subject: Subject): Iterable<Fault> 
       subject,
       message: isPromotable
         ? `${app.name} is down, and ${standbyText(standby)}. Promoting it loses the later writes`
-        : `${app.name} is down until you choose between its volumes and their asynchronous standby`,
+        : `${app.name} is down until you choose between its volumes and their standby`,
       next: command("volume", "adopt", volumeSubject(volume).name, node),
       members: volume.copies.filter(({ state }) => state === "away").map(({ member }) =>
         member.name
@@ -45,9 +45,10 @@ export function* standbyFaults(app: AppView, subject: Subject): Iterable<Fault> 
     };
   } else if (isFailing(standby)) {
     const members = member ? [member.name] : app.members.map(({ name }) => name);
-    const hasFailedRounds = (state === "ready" || state === "filling") && !volume.problem;
+    const hasFailedRounds = (state === "ready" || state === "filling") && !volume.problem &&
+      !standby.staysBehind;
     const text = hasFailedRounds
-      ? `rounds to the asynchronous standby${member ? ` on ${member.name}` : ""} are failing`
+      ? `rounds to the standby${member ? ` on ${member.name}` : ""} are failing`
       : standbyText(standby);
     yield {
       code: "STANDBY_FAILING",
@@ -64,13 +65,17 @@ export function* standbyFaults(app: AppView, subject: Subject): Iterable<Fault> 
 
 /**
  * Whether a standby needs attention. A first copy that takes long does not, and neither does one
- * failed transfer while the standby's files are still recent.
+ * failed transfer or a short time out of sync, while the standby's files are still recent.
  */
-function isFailing({ state, problem, ageMs, awaitsHosts }: StandbyView): boolean {
-  if (awaitsHosts) return false;
-  if (state === "ready") return problem !== undefined && (ageMs ?? 0) >= STALE_STANDBY_MS;
-  if (state === "filling") return problem !== undefined;
-  return state !== "taking-over";
+function isFailing(standby: StandbyView): boolean {
+  const { state, problem, ageMs, awaitsHosts, isInSync, staysBehind } = standby;
+  if (awaitsHosts || state === "taking-over") return false;
+  if (staysBehind) return true;
+  const isCatchingUp = state === "behind" && isInSync === false;
+  if (state === "ready" || isCatchingUp) {
+    return problem !== undefined && (ageMs ?? 0) >= STALE_STANDBY_MS;
+  }
+  return state !== "filling" || problem !== undefined;
 }
 
 /** Points to the files that former holders set aside after a failover, until they are deleted. */

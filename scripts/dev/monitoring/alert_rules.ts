@@ -142,7 +142,7 @@ export const ALERT_RULES: readonly AlertRule[] = [
     expr: `${ofMaster("app", metric("muster_standby_ready"))} == 0`,
     lasts: "15m",
     severity: "warning",
-    summary: "The asynchronous standby of {{ $labels.app }} would not take over",
+    summary: "The standby of {{ $labels.app }} would not take over",
     advice: "See `muster volume list {{ $labels.app }}`",
   },
   {

@@ -1,6 +1,6 @@
 /**
- * What the restart or removal of a member means for applications with a *standby*: an asynchronous
- * copy of their volumes on a second member, which takes over if their *holder* fails.
+ * What the restart or removal of a member means for applications with a *standby*: a live copy
+ * of their volumes on a second member, which takes over if their *holder* fails.
  */
 import { isLive, type Millis, sleep } from "../../../base/core/mod.ts";
 import type { MemberView } from "../../../base/wire/mod.ts";

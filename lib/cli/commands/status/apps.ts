@@ -95,5 +95,6 @@ function riskNotes(app: AppView, reports: Reports): string[] {
 function standbyNotes({ volumes = [] }: AppView): string[] {
   const standby = volumes.find((volume) => volume.standby)?.standby;
   if (standby === undefined || standby.awaitsHosts) return [];
-  return [`standby ${standby.state}${standby.member ? ` on ${standby.member.name}` : ""}`];
+  const state = standby.state === "ready" && standby.isInSync ? "in sync" : standby.state;
+  return [`standby ${state}${standby.member ? ` on ${standby.member.name}` : ""}`];
 }

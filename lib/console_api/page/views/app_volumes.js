@@ -33,22 +33,29 @@ export function Volumes({ volumes, problems }) {
   ];
 }
 
+const IN_SYNC = "Yes: it has every write that a response has acknowledged. That does not cover " +
+  "jobs, WebSockets or data in memory";
+const OUT_OF_SYNC = "No: responses do not wait, so it may lack acknowledged writes";
+
 /**
  * @param {string} app
  * @param {StandbyView} standby
  */
-function standbyCard(app, { member, state, awaitsHosts, ageMs, pausedMs, problem, failover }) {
+function standbyCard(app, standby) {
+  const { member, state, awaitsHosts, ageMs, pausedMs, isInSync, problem, failover } = standby;
+  const lost = failover?.wasInSync ? "no acknowledged write was lost, but other writes" : "writes";
   return card(
-    "Asynchronous standby",
+    isInSync === undefined ? "Asynchronous standby" : "Standby",
     cli("volume", "list", app),
     problem && box("notice doubtful", problem),
     facts({
       "Member": member ? memberLink(member) : "None",
       "State": awaitsHosts ? "It follows when hosts join" : badge(state),
+      "In sync": isInSync === undefined ? null : isInSync ? IN_SYNC : OUT_OF_SYNC,
       "Age": ageMs === null ? null : `${duration(ageMs)}; a failover loses the writes since then`,
       "Last pause": pausedMs === null ? null : latency(pausedMs),
       "Last failover": failover
-        ? `From ${failover.from} to ${failover.to}; writes since ` +
+        ? `From ${failover.from} to ${failover.to}; ${lost} since ` +
           `${timestamp(failover.lostSince)} may be missing`
         : null,
     }),

@@ -334,7 +334,10 @@ export class Agent {
 
   #assign(assignments: readonly Assignment[]): void {
     this.#hasHeard = true;
-    this.#dependencies.standbys.assign(assignments);
+    this.#dependencies.standbys.assign(
+      assignments,
+      (app) => this.#apps.get(app)?.reconciler.local.active ?? [],
+    );
     for (const [app, { reconciler }] of this.#apps) {
       if (assignments.some((each) => each.app === app)) continue;
       reconciler.assign({ app, run: null, keep: [] });

@@ -339,6 +339,11 @@ export class LocalApp {
     return release ? await this.#plans.ownersOf(release, volume, signal) : [];
   }
 
+  /** The releases whose programs may have processes. */
+  get active(): ReleaseContents["application"][] {
+    return this.#active.map(({ application }) => application);
+  }
+
   /** Whether all its processes run under a standby's lease, and would after a reboot too. */
   get isFenced(): boolean {
     return [this.state.running?.release, ...this.#active, ...this.held()]

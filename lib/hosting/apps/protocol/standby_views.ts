@@ -1,7 +1,7 @@
 /**
- * Describes an application's *standby*, the asynchronous copy of its volumes, so that commands and
- * alerts use the same words. The *holder* is the member that has the volumes in use. In a failover
- * the standby takes its place, and the old holder later keeps its files as a *previous copy*.
+ * Describes an application's *standby*, the second copy of its volumes, so that commands and alerts
+ * use the same words. The *holder* is the member that has the volumes in use. In a failover the
+ * standby takes its place, and the old holder later keeps its files as a *previous copy*.
  */
 import { formatAge, isoTime } from "../../../base/core/mod.ts";
 import { keptCauseOf } from "./kept_rounds.ts";
@@ -23,18 +23,36 @@ const STATES: Readonly<Record<StandbyView["state"], string>> = {
   "undecided": "waits for a command",
 };
 
+/** What `wait` promises and what it leaves out, as two sentences. */
+export const WAIT_TEXT: string = "Responses to POST, PUT, PATCH and DELETE wait for the standby, " +
+  "so a failover loses no acknowledged write. That does not cover the latest writes of jobs and " +
+  "WebSockets, or data in memory";
+
 /** A standby's member, state and age, as a clause. */
-export function standbyText({ member, state, ageMs, awaitsHosts }: StandbyView): string {
-  if (awaitsHosts) return "the asynchronous standby follows when hosts join";
+export function standbyText(view: StandbyView): string {
+  const { member, state, ageMs, awaitsHosts, isInSync } = view;
+  const standby = isInSync === undefined ? "the asynchronous standby" : "the standby";
+  if (awaitsHosts) return `${standby} follows when hosts join`;
   const place = member === null ? "" : ` on ${member.name}`;
   const age = ageMs === null ? "" : ` (${formatAge(ageMs)} old)`;
-  return `the asynchronous standby${place} ${STATES[state] ?? `is ${state}`}${age}`;
+  return `${standby}${place} ${syncText(view) ?? STATES[state] ?? `is ${state}`}${age}`;
+}
+
+function syncText({ state, isInSync }: StandbyView): string | undefined {
+  if (state === "ready" && isInSync) return "is in sync, and has every acknowledged write";
+  if (isInSync !== false || (state !== "ready" && state !== "behind")) return undefined;
+  const takeover = state === "ready" ? "within maxLossMs" : "only by a command";
+  return `is behind: it may lack acknowledged writes, and takes over ${takeover}`;
 }
 
 /** What a failover may have lost, as a sentence. */
-export function failoverText(app: string, { from, to, lostSince, loss }: StandbyFailover): string {
+export function failoverText(app: string, failover: StandbyFailover): string {
+  const { from, to, lostSince, wasInSync, loss } = failover;
   const cause = loss === undefined ? "" : `. The cause was that the files on ${from} ${loss}`;
-  return `${app} has failed over from ${from} to its asynchronous standby on ${to}: writes since ` +
+  const writes = wasInSync
+    ? "no acknowledged write was lost. Other writes, as of jobs and WebSockets,"
+    : "writes";
+  return `${app} has failed over from ${from} to its standby on ${to}: ${writes} since ` +
     `${isoTime(lostSince)} may be missing, and so may data that its programs had not saved${cause}`;
 }
 

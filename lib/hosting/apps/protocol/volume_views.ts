@@ -55,14 +55,14 @@ export interface Failover {
   readonly to: string;
 }
 
-/** The asynchronous copy of an application's volumes on a second member. */
+/** The copy of an application's volumes on a second member. */
 export interface StandbyView {
   /** The member that keeps it; `null` while there is none. */
   readonly member: { readonly id: NodeId; readonly name: string } | null;
   /**
    * - `ready`: it would take over by itself.
    * - `filling`: it waits for its first round, or for the first after `migrate`.
-   * - `behind`: it is older than `maxLossMs`, so only a command promotes it.
+   * - `behind`: it is older than `maxLossMs`, or not in sync, so only a command promotes it.
    * - `away`: its member is down or silent.
    * - `unplaced`: no other member can keep it.
    * - `taking-over`: the holder has failed, and its lease is running out.
@@ -82,6 +82,12 @@ export interface StandbyView {
   readonly ageMs: number | null;
   /** For how long the last round paused the programs; `null` if unknown. */
   readonly pausedMs: number | null;
+  /** With `wait`: whether it has every write that a response has acknowledged. */
+  readonly isInSync?: boolean;
+  /** Set if it has had a round, and has not been in sync for a while. */
+  readonly staysBehind?: true;
+  /** The file that has lately kept it behind, or made responses slow. */
+  readonly slowFile?: { readonly path: string; readonly bytes: number };
   /** Why rounds fail or it cannot take over, and what to do, in one line. */
   readonly problem?: string;
   /** Set if the holder has failed, and only `muster volume adopt` would promote the standby. */
@@ -94,6 +100,8 @@ export interface StandbyView {
 export interface StandbyFailover extends Failover {
   /** Writes after this moment may be missing. In Unix milliseconds, by the old holder's clock. */
   readonly lostSince: number;
+  /** Set if no response has acknowledged any of those writes. */
+  readonly wasInSync?: true;
   /** What the old holder has reported of its files, such as `are missing`, if it still answered. */
   readonly loss?: string;
 }

@@ -1,16 +1,16 @@
 /**
- * Fails a rollout that would be unsafe because the application has a *standby* (an asynchronous
- * copy of its volumes, which can take over), and its *holder* (the member that has the volumes) is
- * down.
+ * Fails a rollout that would be unsafe because the application has a *standby* (a second copy of
+ * its volumes, which can take over), and its *holder* (the member that has the volumes) is down.
  */
-import { defaultVolumesOf } from "../config/mod.ts";
+import { defaultVolumesOf, standbyOptionsOf } from "../config/mod.ts";
 import type { RolloutMember } from "../protocol/mod.ts";
 import { type AppRecord, holdersOf, releaseOf, type Rollout } from "../records.ts";
 
 /**
  * Why a rollout must not begin to switch members to its release; `undefined` if it may. A release
- * without `standby`, or with other volumes, makes the standby's files unusable. If the holder is
- * not among the `ready` members, that would prevent the failover.
+ * without `standby`, or with other volumes, makes the standby's files unusable, and one without
+ * `wait` ends "in sync". If the holder is not among the `ready` members, that would prevent the
+ * failover.
  */
 export function obstacleToEndingStandby(
   record: AppRecord,
@@ -20,7 +20,8 @@ export function obstacleToEndingStandby(
   const { standby } = record;
   if (!standby?.isEligible || ready.some(({ id }) => id === standby.holder.id)) return undefined;
   const application = releaseOf(record, to)?.application;
-  const isKept = application?.standby !== undefined &&
+  const options = standbyOptionsOf(application);
+  const isKept = options !== undefined && (options.wait || !standby.isInSync) &&
     defaultVolumesOf(application).join() === Object.keys(standby.volumes).sort().join();
   if (isKept) return undefined;
   return `${standby.holder.name} has the volumes and is away, and this release would end their ` +

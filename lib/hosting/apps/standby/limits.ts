@@ -34,6 +34,28 @@ export const PAUSE_REST_FACTOR = 50;
 export const ROUND_INTERVAL_MS = 10_000;
 /** Factor from a round's duration to its interval, so that rounds run a fifth of the time. */
 export const ROUND_REST_FACTOR = 5;
+/** Milliseconds that a response waits for its round, before the standby counts as behind. */
+export const HOLD_MS = 2_000;
+/** Milliseconds for a round after which responses wait again: half of `HOLD_MS`, as a margin. */
+export const QUICK_ROUND_MS = 1_000;
+/** Milliseconds for which a standby stays behind at first: a brief fault should cost little. */
+export const RESYNC_MS = 2_000;
+/** Factor by which that time grows, so that a file that is too large stalls few responses. */
+export const RESYNC_FACTOR = 4;
+/** Milliseconds to which it grows at most, since a failover needs a command meanwhile. */
+export const RESYNC_MAX_MS = 300_000;
+/** Milliseconds in sync after which it starts over: one stall in such a time is tolerable. */
+export const STABLE_SYNC_MS = 60_000;
+/** Milliseconds behind until that is a problem: it outlasts two back-offs, and a node's restart. */
+export const STAYS_BEHIND_MS = 30_000;
+/** Milliseconds of waiting from which a response counts as slow: a visitor notices that. */
+export const SLOW_HOLD_MS = 250;
+/** Milliseconds of waiting for a large file that are a stall: a visitor would not bear many. */
+export const STALL_MS = 500;
+/** Stalls in a row until a standby counts as behind: one large upload may cause two. */
+export const STALLS = 3;
+/** Milliseconds for which a slow file is named: longer than `RESYNC_MAX_MS`, to leave no gap. */
+export const SLOW_FILE_MS = 360_000;
 /** Milliseconds for which a handover may keep programs stopped: as long as a stuck move. */
 export const HANDOVER_STOP_MS = 600_000;
 /** Milliseconds between checks for a step of a handover, while requests are waiting. */

@@ -1,6 +1,7 @@
 /**
- * Standbys: an asynchronous copy of an application's default volumes, on which it starts again if
- * their *holder* fails. The holder sends the standby *rounds*, each with all files at one moment.
+ * Standbys: a second copy of an application's default volumes, on which it starts again if their
+ * *holder* fails. The holder sends the standby *rounds*, each with all files at one moment. With
+ * `wait`, responses wait for a round (output commit): see `rules/holder_sync.ts`.
  *
  *     holder ── renews its lease, reports its last round ──► master ── commits ──► StandbyRecord
  *        └───── rounds ──► standby ◄── "what do you have?" ────┘
@@ -17,7 +18,7 @@
  *
  * | owns                                      | file          |
  * |-------------------------------------------|---------------|
- * | the master's decisions, as pure functions | `rules/`      |
+ * | the decisions, as pure functions          | `rules/`      |
  * | a member as the holder or the standby     | `member/`     |
  * | copying the files                         | `rounds/`     |
  * | requests and reports                      | `messages.ts` |

@@ -248,7 +248,7 @@ export function problemOf(
   const takeover = standby && takeoverText(standby);
   const advice = takeover ??
     (standby?.member
-      ? `its asynchronous standby on ${standby.member.name} may be newer than any backup. ` +
+      ? `its standby on ${standby.member.name} may be newer than any backup. ` +
         `If that cannot be promoted, ${recovery}`
       : recovery);
   if (missing.length > 0) return `it is missing on ${namesOf(missing)}; ${advice}`;
@@ -261,5 +261,5 @@ export function problemOf(
 /** Says so if a standby will replace a lost volume without a command. */
 function takeoverText({ state, member, problem }: StandbyView): string | undefined {
   const takesOver = state === "taking-over" || (state === "ready" && problem === undefined);
-  return takesOver ? `its asynchronous standby on ${member?.name} takes over by itself` : undefined;
+  return takesOver ? `its standby on ${member?.name} takes over by itself` : undefined;
 }

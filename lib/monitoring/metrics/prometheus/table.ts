@@ -492,13 +492,19 @@ export const METRICS: readonly MetricKind[] = [
   {
     name: "muster_standby_ready",
     type: "gauge",
-    help: "Whether the asynchronous standby would take over by itself (from the master)",
+    help: "Whether the standby would take over by itself (from the master)",
+    labels: ["app"],
+  },
+  {
+    name: "muster_standby_in_sync",
+    type: "gauge",
+    help: "With wait: whether the standby has every acknowledged write (from the master)",
     labels: ["app"],
   },
   {
     name: "muster_standby_age_seconds",
     type: "gauge",
-    help: "Age of the asynchronous standby's files: what a failover loses (from the master)",
+    help: "Age of the standby's files: a failover loses later writes (from the master)",
     labels: ["app"],
   },
   {

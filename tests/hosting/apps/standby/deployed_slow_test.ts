@@ -1,7 +1,8 @@
-import { assertEquals, assertNotEquals } from "@std/assert";
+import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import { setTimeout as delay } from "node:timers/promises";
 import { connect } from "../../../../lib/connect/mod.ts";
 import type { VolumeView } from "../../../../lib/hosting/apps/protocol/mod.ts";
+import { HOLD_MS } from "../../../../lib/hosting/apps/standby/limits.ts";
 import { PROXY_WAIT_MS } from "../../../../lib/hosting/web/limits.ts";
 import { installedMain } from "../../../../scripts/package/installed.ts";
 import { startProgram } from "../../../support/cli_harness.ts";
@@ -135,9 +136,24 @@ Deno.test(
 
       writeJournal(`${folder}/journal`, httpPort, tcpPort);
       await muster(`deploy ${folder}/journal`);
-      const isReady = async () => (await volume()).standby?.state === "ready";
-      await secondsUntil("the standby is ready", isReady);
+      const isInSync = async () => (await volume()).standby?.isInSync === true;
+      await secondsUntil("the standby is in sync", isInSync);
       const first = await holder();
+
+      // A frozen standby holds a response back, until the cluster has recorded that it is behind.
+      const { member } = (await volume()).standby!;
+      const standby = cluster.nodes.find(({ id }) => id === member?.id)!;
+      const post = async () => {
+        const startedAt = performance.now();
+        assertEquals(await ask(`127.0.0.${first?.slice(1)}`, { method: "POST", body: "x" }), "x");
+        return performance.now() - startedAt;
+      };
+      standby.signal("SIGSTOP");
+      const heldMs = await post();
+      const nextMs = await post();
+      standby.signal("SIGCONT");
+      assert(heldMs >= HOLD_MS && nextMs < HOLD_MS, `held for ${heldMs} ms, then ${nextMs} ms`);
+      await secondsUntil("the standby is in sync again", isInSync);
 
       const duringDrain = await underLoad(writers, () => muster(`drain ${first}`));
       assertNotEquals(await holder(), first);

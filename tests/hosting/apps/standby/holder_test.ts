@@ -21,6 +21,7 @@ Deno.test("no process starts on the rest of a lease that has run down", async ()
       },
     },
     assignment: () => ({}),
+    releases: () => [],
     requestLease: () => Promise.resolve(isGranted),
   };
   // The last renewal comes 2 s after a process has last asked for the lease.

@@ -1,12 +1,19 @@
 import { assert, assertEquals } from "@std/assert";
 import type { JsonObject, Processes, ProgramLease } from "../../../../lib/base/core/mod.ts";
-import type { StandbyView, VolumeList } from "../../../../lib/hosting/apps/protocol/mod.ts";
+import type {
+  StandbyFailover,
+  StandbyView,
+  VolumeList,
+} from "../../../../lib/hosting/apps/protocol/mod.ts";
 import { AppTable } from "../../../../lib/hosting/apps/app_table.ts";
-import type { AppRecord } from "../../../../lib/hosting/apps/records.ts";
+import { allowsLoss } from "../../../../lib/hosting/apps/config/mod.ts";
+import { type AppRecord, releaseOf } from "../../../../lib/hosting/apps/records.ts";
+import { ReleaseChecks } from "../../../../lib/hosting/apps/master/requests/release_checks.ts";
 import { StandbyKeeper } from "../../../../lib/hosting/apps/master/standby/mod.ts";
 import { MemberStandbys } from "../../../../lib/hosting/apps/standby/member/mod.ts";
 import { type HostProcess, ScriptedProcesses } from "../../../support/simulation/mod.ts";
 import { WALL_EPOCH_MS } from "../../../support/simulation/host_world.ts";
+import type { MachineProgram } from "../../../cli/simulated_machines.ts";
 import { assertRun, DAEMON, DeployWorld, inject } from "../deploy_world.ts";
 import * as simulatedRounds from "./simulated_rounds.ts";
 
@@ -20,6 +27,25 @@ export const STANDBY_FILE: JsonObject = {
   volumes: { db: { path: "db" }, files: { path: "files" } },
   programs: { app: DAEMON },
 };
+
+/**
+ * Likewise with `wait`. Simulated machines have no proxy, so the world stands in for it: it gives a
+ * release with this variable `wait`, and acknowledges its writes when `awaitStandby` allows that.
+ */
+export const WAITING_FILE: JsonObject = { ...STANDBY_FILE, standby: true, env: { WAIT: "1" } };
+
+/** One step of the program's count. */
+interface Write {
+  readonly machine: number;
+  readonly at: number;
+  /** The count that it found. */
+  readonly after: number;
+  readonly isMigration?: boolean;
+  /** For how long its response was held, once that has been released. */
+  heldMs?: number;
+  /** Set once a failover has lost it that had to keep all acknowledged writes. */
+  isLostInSync?: boolean;
+}
 
 /** A start on files that lacked the last writes. */
 export interface Loss {
@@ -35,10 +61,29 @@ export class StandbyWorld extends DeployWorld {
   readonly losses: Loss[] = [];
   /** What must never happen. */
   readonly violations: string[] = [];
-  /** Every write. A volume's count is an index into this, and `after` the count that it found. */
-  readonly #writes = [{ machine: 0, at: 0, after: 0, isMigration: false }];
+  /** Every write. A volume's count is an index into this. */
+  readonly writes: Write[] = [{ machine: 0, at: 0, after: 0 }];
   /** The failovers since the last write. */
-  #failovers: { at: number; lostSince: number; isCommanded: boolean }[] = [];
+  #failovers: (StandbyFailover & { isCommanded: boolean; allowsLoss: boolean })[] = [];
+  /** By machine, each in its latest life. */
+  readonly #members = new Map<number, MemberStandbys>();
+  #booting = 0;
+  readonly #load = inject(MemberStandbys.prototype, "load", (load) => {
+    const loaded = (member: MemberStandbys) => this.#members.set(this.#booting, member);
+    return function (this: MemberStandbys) {
+      loaded(this);
+      return load.call(this);
+    };
+  });
+  readonly #wait = inject(
+    ReleaseChecks.prototype,
+    "stored",
+    (stored) =>
+      function (this: ReleaseChecks, file) {
+        const standby = { wait: true, ...file.standby !== true && file.standby };
+        return stored.call(this, file.env?.["WAIT"] ? { ...file, standby } : file);
+      },
+  );
   #lastStandby: AppRecord["standby"];
   readonly #watch = inject(AppTable.prototype, "apply", (apply) => {
     const applied = () => this.#noteFailover();
@@ -73,11 +118,12 @@ export class StandbyWorld extends DeployWorld {
       },
       app(script) {
         const daemon = scriptsOf(process)["app"]!(script);
-        const write = () => {
-          if (!process.isDead) world.#write(process);
-          script.after(500, write);
+        const step = () => {
+          const write = process.isDead ? undefined : world.#write(process);
+          if (write) world.#respond(write, script.start.env?.["WAIT"] !== undefined);
+          script.after(500, step);
         };
-        write();
+        step();
         // It goes on writing while it shuts down.
         return { ...daemon, terminated: () => script.after(800, () => script.exit(0)) };
       },
@@ -90,13 +136,18 @@ export class StandbyWorld extends DeployWorld {
   }
 
   /** A cluster with the application on node1, and a standby on node2 that is ready. */
-  static async deployed(seed = 1): Promise<StandbyWorld> {
+  static async deployed(seed = 1, file = STANDBY_FILE): Promise<StandbyWorld> {
     using onFailure = new DisposableStack();
     const world = onFailure.use(await StandbyWorld.start(seed));
-    assertRun(await world.deploy({ version: "v1" }, STANDBY_FILE, "--volume-on", "node1"), 0);
+    assertRun(await world.deploy({ version: "v1" }, file, "--volume-on", "node1"), 0);
     await world.protects(1, 2);
     onFailure.move();
     return world;
+  }
+
+  override boot(machine: number, first?: readonly string[]): Promise<MachineProgram> {
+    this.#booting = machine;
+    return super.boot(machine, first);
   }
 
   get holder(): number {
@@ -119,6 +170,12 @@ export class StandbyWorld extends DeployWorld {
       throw new Error([message, ...status.map(({ out }) => out.slice(-3_000))].join("\n"));
     });
     assertEquals(this.violations.slice(0, 3), []);
+  }
+
+  /** Waits until the standby is in sync too. */
+  async syncs(holder: number, standby?: number, withinMs = 60_000): Promise<void> {
+    await this.protects(holder, standby, withinMs);
+    await this.until(() => this.record?.standby?.isInSync === true, () => "behind", withinMs);
   }
 
   async volumes(): Promise<VolumeList["volumes"]> {
@@ -170,10 +227,12 @@ export class StandbyWorld extends DeployWorld {
   override [Symbol.dispose](): void {
     this.#watch[Symbol.dispose]();
     this.#rounds[Symbol.dispose]();
+    this.#load[Symbol.dispose]();
+    this.#wait[Symbol.dispose]();
     super[Symbol.dispose]();
   }
 
-  #write({ number: machine }: HostProcess, isMigration = false): void {
+  #write({ number: machine }: HostProcess, isMigration = false): Write | undefined {
     const files = this.machines.fileSystem(machine);
     const directories = VOLUMES.map((name) => `/data${machine}/volumes/shop/${name}/data`);
     if (files.readOnly || directories.some((each) => files.info(each) === undefined)) return;
@@ -181,28 +240,48 @@ export class StandbyWorld extends DeployWorld {
     const writers = this.started.filter(({ name, isRunning }) => isRunning && name !== "install");
     if (writers.some((each) => each.machine !== machine)) this.violations.push("two writers");
     if (found !== other) this.violations.push("the volumes are from different moments");
-    if (found !== this.#writes.length - 1) this.#noteLoss(found);
-    const count =
-      this.#writes.push({ machine, at: this.machines.world.now, after: found, isMigration }) - 1;
+    if (found !== this.writes.length - 1) this.#noteLoss(found);
+    const write = { machine, at: this.machines.world.now, after: found, isMigration };
+    const count = this.writes.push(write) - 1;
     this.#failovers = [];
     for (const directory of directories) files.put(`${directory}/count`, `${count}`);
+    return write;
+  }
+
+  #respond(write: Write, waits: boolean): void {
+    const release = () => {
+      write.heldMs = this.machines.world.now - write.at;
+      this.#checkAcknowledged(write);
+    };
+    if (waits) this.#members.get(write.machine)!.awaitStandby("shop").then(release, () => {});
+    else release();
+  }
+
+  #checkAcknowledged({ heldMs, isLostInSync }: Write): void {
+    if (isLostInSync && heldMs !== undefined) this.violations.push("an acknowledged write is lost");
   }
 
   #noteLoss(found: number): void {
-    const last = this.#writes.at(-1)!;
+    const last = this.writes.at(-1)!;
     const lost = [last];
-    while (lost[0]!.after > found) lost.unshift(this.#writes[lost[0]!.after]!);
+    while (lost[0]!.after > found) lost.unshift(this.writes[lost[0]!.after]!);
     const first = lost[0]!;
     if (first.after !== found) this.violations.push("files that a failover left behind have run");
     const lostMs = last.at - first.at;
-    this.losses.push({ machine: last.machine, count: this.#writes.length - 1, lostMs });
+    this.losses.push({ machine: last.machine, count: this.writes.length - 1, lostMs });
     const [failover] = this.#failovers;
     if (failover === undefined) return void this.violations.push("a loss without a failover");
     if (WALL_EPOCH_MS + first.at < failover.lostSince) {
       this.violations.push("the alert hides a loss");
     }
+    for (const write of lost) {
+      write.isLostInSync = failover.wasInSync || !(failover.isCommanded || failover.allowsLoss);
+      this.#checkAcknowledged(write);
+    }
     if (failover.isCommanded) return;
-    if (lostMs > MAX_LOSS_MS) this.violations.push("a loss of more than maxLossMs");
+    if (failover.allowsLoss && lostMs > MAX_LOSS_MS) {
+      this.violations.push("a loss of more than maxLossMs");
+    }
     if (lost.some(({ isMigration }) => isMigration)) this.violations.push("a lost migration");
   }
 
@@ -211,7 +290,11 @@ export class StandbyWorld extends DeployWorld {
     this.#lastStandby = this.record?.standby;
     const failover = this.#lastStandby?.failover;
     if (failover === undefined || failover.at === before?.failover?.at) return;
-    this.#failovers.push({ ...failover, isCommanded: before?.takeover === "commanded" });
+    this.#failovers.push({
+      ...failover,
+      isCommanded: before?.takeover === "commanded",
+      allowsLoss: allowsLoss(releaseOf(this.record!, this.record!.live)?.application),
+    });
   }
 }
 

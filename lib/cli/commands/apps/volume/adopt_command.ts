@@ -29,7 +29,7 @@ export const adoptCommand: Command = {
     "while the volume is intact elsewhere, or its member is down and has not been removed. " +
     "With --previous or --copy it replaces an intact volume too, and keeps the replaced files.\n" +
     "If NODE is the standby of a member that has failed, it takes over all the application's " +
-    "volumes after 15 s. A standby is asynchronous, so the latest writes may be missing.",
+    "volumes after 15 s. Unless it is in sync, acknowledged writes may be missing.",
   examples: [["muster volume adopt shop/uploads grace", "programs then start on that copy"]],
   arguments: [2, 2],
   async run(args, context) {
@@ -54,7 +54,7 @@ export const adoptCommand: Command = {
     const isPromoted = standby?.state === "taking-over";
     if (isPromoted) {
       session.say(
-        `Promoting the asynchronous standby on ${movingTo}, once the old lease has expired`,
+        `Promoting the standby on ${movingTo}, once the old lease has expired`,
       );
     }
     // These adoptions go on in the background. Only a replicated volume's reply has `positions`.

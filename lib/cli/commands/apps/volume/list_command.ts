@@ -13,7 +13,7 @@ export const listCommand: Command = {
   usage: ["volume list [APP] [FLAGS]"],
   flags: FLAGS,
   details: "Includes the volumes of undeployed applications, old and previous copies, and the " +
-    "state and age of each asynchronous standby.",
+    "state and age of each standby.",
   examples: [["muster volume list shop", "the volumes of one application"]],
   arguments: [0, 1],
   async run(args, context) {

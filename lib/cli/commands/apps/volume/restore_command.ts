@@ -24,7 +24,7 @@ export const restoreCommand: Command = {
     "the exit code is 1 if they do not stay up. Stopped programs stay stopped. The replaced " +
     "files, with the writes since that backup, stay as a previous copy until you delete it. If " +
     "the volume's member is down, muster remove it first. Ctrl-C does not stop a restore.\n" +
-    "An asynchronous standby is usually newer than any backup: see muster volume adopt.",
+    "A standby is usually newer than any backup: see muster volume adopt.",
   examples: [
     ["muster volume restore shop/uploads", "the latest backup"],
     ["muster volume restore shop/uploads --at 3h", "one that is at least three hours old"],

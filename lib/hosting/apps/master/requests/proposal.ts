@@ -9,9 +9,10 @@ import {
   defaultNotes,
   foreignSyntaxFaults,
   readApplication,
+  standbyOptionsOf,
   withDefaults,
 } from "../../config/mod.ts";
-import { type AppRequest, imageFieldsOf } from "../../protocol/mod.ts";
+import { type AppRequest, imageFieldsOf, WAIT_TEXT } from "../../protocol/mod.ts";
 import { releaseOf } from "../../records.ts";
 import { checkPublicPaths, checkSavesData } from "../checks/mod.ts";
 import type { Proposal } from "./release_checks.ts";
@@ -45,13 +46,15 @@ export async function proposalOf(
   }
   checkRequestedImages(request, application);
   const before = apps.get(application.name) ?? newRecord(application.name);
+  const live = releaseOf(before, before.live)?.application;
+  const beginsToWait = standbyOptionsOf(application)?.wait && !standbyOptionsOf(live)?.wait;
   return {
     kind: "deploy",
     before,
     number: before.lastRelease + 1,
     application,
     ...imageFieldsOf(request),
-    notes: defaultNotes(written, application, releaseOf(before, before.live)?.application),
+    notes: defaultNotes(written, application, live).concat(beginsToWait ? WAIT_TEXT : []),
     approve,
     volumeOn,
     ...request.op === "plan" && { assumedSecrets: request.assumedSecrets },

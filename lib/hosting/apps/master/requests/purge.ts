@@ -89,7 +89,7 @@ export class PurgeRequests {
   }
 
   /**
-   * Waits until the member with the application's standby (an asynchronous copy of its volumes) has
+   * Waits until the member with the application's standby (a second copy of its volumes) has
    * set those files aside as a previous copy, which it does soon after an undeploy. Until then, the
    * list of the members' volumes does not show them, so the purge would miss them.
    */

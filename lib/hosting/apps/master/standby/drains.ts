@@ -1,7 +1,7 @@
 /**
  * `muster drain` moves an application with a standby by a *handover*, in which the holder (the
- * member that has the volumes) and the standby (which has an asynchronous copy) swap roles. This
- * file retries handovers, and reports their progress.
+ * member that has the volumes) and the standby (which has a second copy) swap roles. This file
+ * retries handovers, and reports their progress.
  */
 import type { NodeId } from "../../../../base/core/mod.ts";
 import { isSupervised, programsOf } from "../../config/mod.ts";

@@ -251,7 +251,7 @@ export class StandbyKeeper {
 
 function waitKeyOf(record: AppRecord): string {
   const holders = holdersOf(record, releaseOf(record, record.live)?.application);
-  return [record.standby?.barrier, ...holders.map(({ id }) => id)].join();
+  return [record.standby?.barrier, record.standby?.hasRound, ...holders.map(({ id }) => id)].join();
 }
 
 function whyUnfit(record: AppRecord, host: Host): string | undefined {

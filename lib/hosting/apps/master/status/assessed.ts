@@ -164,10 +164,11 @@ export function riskText(
 function pauseText({ programs, release }: Assessed, program: string, isOne: boolean): string {
   const failsOver = `${isOne ? "fails" : "fail"} over after a pause`;
   if (release?.standby !== undefined) {
-    const { member, ageMs } = release.standby;
+    const { member, ageMs, isInSync } = release.standby;
+    if (isInSync) return `${failsOver}, with every acknowledged write (standby on ${member?.name})`;
     const age = ageMs === null ? "" : `, now ${formatAge(ageMs)} old`;
-    return `${failsOver}, without the latest writes ` +
-      `(asynchronous standby on ${member?.name}${age})`;
+    const kind = isInSync === undefined ? "asynchronous" : "lagging";
+    return `${failsOver}, without the latest writes (${kind} standby on ${member?.name}${age})`;
   }
   const hasCopies = programs.some((each) => each.program === program && each.mode === "copies");
   return hasCopies ? failsOver : `${isOne ? "is" : "are"} rescheduled after a pause`;

@@ -1,5 +1,10 @@
 import { isLive, type Metric, type NodeId } from "../../../../base/core/mod.ts";
-import { type Application, defaultVolumesOf, privatePortsOf } from "../../config/mod.ts";
+import {
+  type Application,
+  defaultVolumesOf,
+  privatePortsOf,
+  standbyOptionsOf,
+} from "../../config/mod.ts";
 import type { AppDependencies } from "../../dependencies.ts";
 import { afterRollout, holderCandidates, type Placement, risksOf } from "../../placement/mod.ts";
 import type { AvailabilityView, StandbyView } from "../../protocol/mod.ts";
@@ -94,14 +99,15 @@ export class Assessment {
       }
       const { release } = this.#assess(app);
       if (release?.standby === undefined || release.input.awaitsHosts) continue;
-      const { ageMs } = release.standby;
+      const { ageMs, isInSync } = release.standby;
+      if (isInSync !== undefined) yield ["muster_standby_in_sync", Number(isInSync), { app }];
       yield ["muster_standby_ready", Number(canTakeOver(release)), { app }];
       if (ageMs !== null) yield ["muster_standby_age_seconds", ageMs / 1_000, { app }];
     }
   }
 
   /**
-   * The state of the standby (the asynchronous copy of the volumes) after a deploy. It starts empty
+   * The state of the standby (the second copy of the volumes) after a deploy. It starts empty
    * again if the release has other volumes, or if the standby's member could no longer run it.
    */
   #standbyAfter(record: AppRecord, application: Application): StandbyView | undefined {
@@ -110,7 +116,9 @@ export class Assessment {
     const hasSameVolumes = defaultVolumesOf(live).join() === defaultVolumesOf(application).join();
     const candidates = holderCandidates(this.#placer.nextInput(record, application));
     const isStillFit = standby.member === null || candidates.includes(standby.member.id);
-    return hasSameVolumes && isStillFit ? standby : NEW_STANDBY;
+    const { isInSync = true, ...after } = hasSameVolumes && isStillFit ? standby : NEW_STANDBY;
+    // A standby for which responses begin to wait is expected to get in sync.
+    return standbyOptionsOf(application)?.wait ? { ...after, isInSync } : after;
   }
 
   #assess(app: string): Assessed {

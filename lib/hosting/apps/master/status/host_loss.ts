@@ -20,6 +20,7 @@ import {
   type RiskView,
   type StandbyNeed,
   standbyText,
+  type StandbyView,
 } from "../../protocol/mod.ts";
 import { type Assessed, canTakeOver, type ReleaseState, riskText } from "./assessed.ts";
 
@@ -110,7 +111,7 @@ function comingFailover(
   const { application: { name, volumes = {} }, input, standby } = release;
   if (standby !== undefined) {
     const isComing = !cluster.usesEtcd && missingForStandby(release, cluster).length === 0;
-    return isComing ? fillingText(name) : undefined;
+    return isComing ? fillingText(name, standby) : undefined;
   }
   const candidates = holderCandidates(input).filter((id) => !input.drained.includes(id));
   const hosts = input.members.filter(({ id, isTrusted, presence }) =>
@@ -132,8 +133,9 @@ function withoutOwnPrograms(
   });
 }
 
-function fillingText(app: string): string {
-  return `${app} can fail over once muster status shows its asynchronous standby as ready`;
+function fillingText(app: string, { isInSync }: StandbyView): string {
+  const goal = isInSync === undefined ? "asynchronous standby as ready" : "standby as in sync";
+  return `${app} can fail over once muster status shows its ${goal}`;
 }
 
 /** Members with the same effect share a line. The worst comes first. */
@@ -196,17 +198,15 @@ function volumeAdvice(release: ReleaseState, cluster: ClusterTraits): Remark[] {
   if (canTakeOver(release)) return [];
   const needs = missingForStandby(release, cluster);
   if (standby === undefined) {
-    const line = `Add "standby": true to ${name}, for an asynchronous copy that takes over`;
+    const line = `Add "standby": true to ${name}, for a second copy that takes over`;
     const text = needs.length === 0 ? line : `${line}; that needs ${needsText(needs)}`;
     return [{ code: "STANDBY_MISSING", needs, text }];
   }
-  if (needs.length > 0) return [`The asynchronous standby of ${name} needs ${needsText(needs)}`];
+  if (needs.length > 0) return [`The standby of ${name} needs ${needsText(needs)}`];
   if (standby.state === "filling" && standby.problem === undefined) {
-    return [fillingText(name)];
+    return [fillingText(name, standby)];
   }
-  const why = standby.state === "ready"
-    ? "its asynchronous standby lacks the release"
-    : standbyText(standby);
+  const why = standby.state === "ready" ? "its standby lacks the release" : standbyText(standby);
   return [`${name} is not protected now: ${why}. See muster volume list ${name}`];
 }
 

@@ -1,6 +1,7 @@
 import type { Millis, Processes, Signal } from "../../../../base/core/mod.ts";
 import type { NodeContext } from "../../../../base/part/mod.ts";
 import type { MemberCalls } from "../../../../base/rpc/mod.ts";
+import type { Application } from "../../config/mod.ts";
 import type { Assignment } from "../../rollout/mod.ts";
 import type { MemberVolumes, VolumePlace, VolumeUse } from "../../volumes/mod.ts";
 import type { HolderReport } from "../messages.ts";
@@ -37,6 +38,8 @@ export interface AppContext extends StandbyDependencies {
   readonly over: AbortSignal;
   /** Its latest assignment from the master; empty if it is no longer deployed. */
   assignment(): Partial<Assignment>;
+  /** The releases whose programs may have processes here. */
+  releases(): readonly Application[];
   /** Loads the code that copies files. */
   loadRounds(): Promise<typeof import("../rounds/mod.ts")>;
 }

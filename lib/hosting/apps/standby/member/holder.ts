@@ -17,6 +17,7 @@ import type { AppContext } from "./dependencies.ts";
 import { HolderLease } from "./holder_lease.ts";
 import type { LocalCopies } from "./local_copies.ts";
 import { OutgoingRounds } from "./outgoing_rounds.ts";
+import { ResponseGate } from "./response_gate.ts";
 
 /** Renews one application's lease, and reports its rounds to the master. */
 export class Holder {
@@ -26,6 +27,7 @@ export class Holder {
   /** Kills the programs when the lease ends. Like `#rounds`, it is absent without `--isolate`. */
   readonly #fence: ProcessFence | undefined;
   readonly #rounds: OutgoingRounds | undefined;
+  readonly #gate: ResponseGate | undefined;
   readonly #onReportNeeded = new Signal();
   /** Whether the next report should not wait for its usual time. */
   #shouldReportNow = false;
@@ -44,12 +46,18 @@ export class Holder {
     this.#lease = new HolderLease(node.ports.clock);
     this.#fence = isolates ? processes.openFence?.(app, this.#lease) : undefined;
     this.#rounds = this.#fence && new OutgoingRounds(context, copies, this.#fence, {
-      ended: () => this.#reportSoon(),
+      ended: () => {
+        // In sync, each response may have a round of its own, and the master waits for none.
+        const { isInSync, isEligible, handover } = context.assignment().standby ?? {};
+        if (!isInSync || !isEligible || handover) this.#reportSoon();
+      },
       giveUpLease: (barrier) => {
         this.#givenUpAt = barrier;
         this.#lease.giveUp();
       },
     });
+    this.#gate = this.#rounds &&
+      new ResponseGate(context, this.#rounds, this.#lease, () => this.#reportSoon());
   }
 
   /** Whether no process has the lease, or is about to start with it. */
@@ -88,7 +96,7 @@ export class Holder {
 
   /** See `MemberStandbys.awaitStandby`. */
   async awaitStandby(): Promise<void> {
-    await this.flush();
+    await this.#gate?.pass();
   }
 
   /** Sends one more round. */
@@ -100,7 +108,7 @@ export class Holder {
   async run(): Promise<void> {
     if (this.#rounds === undefined) return;
     const unsubscribe = this.#context.onAssigned.subscribe(() => this.#reportSoon());
-    await Promise.all([this.#rounds.run(), this.#keepRenewing()]);
+    await Promise.all([this.#rounds.run(), this.#gate?.run(), this.#keepRenewing()]);
     unsubscribe();
     await this.#renewal;
     this.#fence?.[Symbol.dispose]();
@@ -135,8 +143,11 @@ export class Holder {
   async #request(): Promise<void> {
     const { node, assignment, requestLease, over } = this.#context;
     const report = await this.#report();
+    const sync = this.#gate?.report(report);
     const requestedAt = node.ports.clock.now();
-    const isGranted = await requestLease(report, LEASE_CALL_MS, over) === true;
+    const isGranted =
+      await requestLease({ ...report, ...sync?.fields }, LEASE_CALL_MS, over) === true;
+    if (isGranted) sync?.granted();
     const { standby } = assignment();
     const isGivenUp = standby !== undefined &&
       (standby.barrier === this.#givenUpAt || standby.holder.id !== node.id);

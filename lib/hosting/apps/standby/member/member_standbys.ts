@@ -35,6 +35,7 @@ export class MemberStandbys {
   readonly #running = new Set<Promise<void>>();
   /** `undefined` until the master has answered. */
   #assignments: ReadonlyMap<string, Assignment> | undefined;
+  #releasesOf: (app: string) => Application[] = () => [];
   /** The applications with rounds from an earlier run, until the master has answered. */
   #foundOnDisk: string[] = [];
 
@@ -59,8 +60,9 @@ export class MemberStandbys {
     return import("../rounds/mod.ts");
   }
 
-  /** Takes all of this member's assignments. */
-  assign(assignments: readonly Assignment[]): void {
+  /** Takes all of this member's assignments. `releasesOf` says what runs, which may lag behind. */
+  assign(assignments: readonly Assignment[], releasesOf: (app: string) => Application[]): void {
+    this.#releasesOf = releasesOf;
     this.#assignments = new Map(assignments.map((each) => [each.app, each]));
     for (const app of this.#foundOnDisk.splice(0)) this.#rolesOf(app);
     for (const { app, standby } of assignments) if (standby) this.#rolesOf(app);
@@ -141,6 +143,7 @@ export class MemberStandbys {
       onAssigned: this.#onAssigned,
       over: AbortSignal.any([unused.signal, this.#over.signal]),
       assignment: () => this.#assignments?.get(app) ?? {},
+      releases: () => this.#releasesOf(app),
       loadRounds: () => this.loadRounds(),
     };
     const copies = new LocalCopies(context);

@@ -8,6 +8,7 @@
  * | what they need of the node                         | `dependencies.ts`    |
  * | the holder: whether processes may run; its reports | `holder.ts`          |
  * | the holder's lease                                 | `holder_lease.ts`    |
+ * | the responses that wait for a round                | `response_gate.ts`   |
  * | when the holder sends a round                      | `outgoing_rounds.ts` |
  * | how long it waits between two                      | `round_schedule.ts`  |
  * | numbering and sending rounds to one standby        | `standby_link.ts`    |

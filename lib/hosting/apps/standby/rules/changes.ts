@@ -5,12 +5,19 @@
  * The volumes' ids and epochs together are a *generation*, and a standby's files are valid for one
  * generation only.
  */
-import { defaultVolumesOf, type StandbyOptions, standbyOptionsOf } from "../../config/mod.ts";
+import {
+  allowsLoss,
+  type Application,
+  defaultVolumesOf,
+  type StandbyOptions,
+  standbyOptionsOf,
+} from "../../config/mod.ts";
 import {
   type AppRecord,
   type Markers,
   type NamedMember,
   releaseOf,
+  rolloutOf,
   type StandbyRecord,
   type VolumeRecords,
 } from "../../records.ts";
@@ -47,6 +54,26 @@ export function liveOptions(record: AppRecord): StandbyOptions | undefined {
   return standbyOptionsOf(releaseOf(record, record.live)?.application);
 }
 
+/** The live release, and that of a rollout from the step at which it may get processes. */
+export function releasesInUse(record: AppRecord): (Application | undefined)[] {
+  const live = releaseOf(record, record.live)?.application;
+  const rollout = rolloutOf(record);
+  if (rollout === undefined) return [live];
+  const isPreparing = ["copy", "build", "install"].includes(rollout.failure?.step ?? rollout.step);
+  return isPreparing ? [live] : [live, releaseOf(record, rollout.to)?.application];
+}
+
+/** Whether a release's responses wait for rounds, and those have all its volumes. */
+export function canSync({ volumes }: StandbyRecord, application: Application | undefined): boolean {
+  return standbyOptionsOf(application)?.wait === true &&
+    defaultVolumesOf(application).every((name) => Object.hasOwn(volumes, name));
+}
+
+/** Whether the standby would replace a failed holder without a command. */
+export function takesOver(record: AppRecord, { isEligible, isInSync }: StandbyRecord): boolean {
+  return isEligible && (isInSync || allowsLoss(releaseOf(record, record.live)?.application));
+}
+
 /** The standby's record, unless it is of an earlier generation, as during a restore. */
 export function currentStandby(record: AppRecord): StandbyRecord | undefined {
   const { standby } = record;
@@ -64,7 +91,8 @@ export function withStandby(record: AppRecord, standby: Omit<StandbyRecord, "bar
 
 /** Gives the role of the standby to a member that has no round yet, or to none. */
 export function withMember(standby: StandbyRecord, member: NamedMember | undefined): StandbyRecord {
-  return { ...standby, member, hasRound: false, isEligible: false, handedOver: undefined };
+  const { isInSync: _isInSync, handedOver: _handedOver, ...kept } = standby;
+  return { ...kept, member, hasRound: false, isEligible: false };
 }
 
 /** Makes `holder` the holder of all the standby's volumes, which begins a generation. */
@@ -72,7 +100,7 @@ export function promote(
   record: AppRecord,
   standby: StandbyRecord,
   holder: NamedMember,
-  next: Pick<StandbyRecord, "member" | "hasRound" | "isEligible" | "handedOver" | "failover">,
+  next: Omit<StandbyRecord, "holder" | "volumes" | "barrier">,
 ): AppRecord {
   const names = Object.keys(standby.volumes);
   const entries = Object.entries(record.volumes ?? {}).map(([name, volume]) => {

@@ -52,7 +52,7 @@ export function stepHandover(
   standby: StandbyRecord,
   observed: StandbyObserved,
 ): AppRecord {
-  const { holder, member, handover, barrier, failover } = standby;
+  const { holder, member, handover, barrier, failover, isInSync } = standby;
   if (handover === undefined || member === undefined) return followDrain(record, standby, observed);
   const obstacle = obstacleOf(standby, member, observed);
   if (obstacle !== undefined) return failHandover(record, standby, obstacle);
@@ -71,7 +71,8 @@ export function stepHandover(
   if (!isConfirmed) return record;
   const handedOver = { at: wallTime, round: round.number };
   const swapped = { member: holder, hasRound: true, isEligible: true, handedOver, failover };
-  return promote(record, standby, member, swapped);
+  // Both members have the same files, and the new holder begins by holding responses.
+  return promote(record, standby, member, { ...swapped, isInSync });
 }
 
 /**

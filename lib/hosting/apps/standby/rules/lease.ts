@@ -14,7 +14,14 @@ import {
 } from "../../records.ts";
 import { HOLDER_LEASE_MS } from "../limits.ts";
 import type { ConfirmedRound, HolderReport } from "../messages.ts";
-import { currentStandby, generationOf, liveOptions, withStandby } from "./changes.ts";
+import {
+  canSync,
+  currentStandby,
+  generationOf,
+  liveOptions,
+  releasesInUse,
+  withStandby,
+} from "./changes.ts";
 
 /** The reported round, if it is of this generation and on this standby. */
 export function confirmedRound(
@@ -32,9 +39,29 @@ export function confirmedRound(
  * standby then never lacks more than `maxLossMs` of writes, and no clocks are compared.
  */
 export function afterReport(record: AppRecord, report: HolderReport): AppRecord {
+  if (report.loss || record.standby?.needsAdoption) return record;
+  return followSync(followRounds(record, report), report);
+}
+
+/**
+ * Records whether the standby is in sync. Once the holder has the answer to `isInSync: false`, it
+ * releases responses without rounds. So that report always raises the barrier, which voids any
+ * earlier claim that is still in flight.
+ */
+function followSync(record: AppRecord, report: HolderReport): AppRecord {
+  const { standby } = record;
+  if (!standby) return record;
+  if (report.isInSync === false) return withStandby(record, { ...standby, isInSync: undefined });
+  const isProven = report.isInSync && confirmedRound(standby, report)?.barrier === standby.barrier;
+  if (!isProven || standby.isInSync) return record;
+  const isPossible = releasesInUse(record).every((each) => canSync(standby, each));
+  return isPossible ? { ...record, standby: { ...standby, isInSync: true } } : record;
+}
+
+function followRounds(record: AppRecord, report: HolderReport): AppRecord {
   const standby = currentStandby(record);
   const options = liveOptions(record);
-  if (!standby || !options || report.loss || standby.needsAdoption) return record;
+  if (!standby || !options) return record;
   const round = confirmedRound(standby, report);
   const isRecent = round !== undefined && round.ageMs + HOLDER_LEASE_MS <= options.maxLossMs;
   if (standby.takeover !== undefined || (standby.isEligible && !isRecent)) {

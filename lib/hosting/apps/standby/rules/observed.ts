@@ -36,7 +36,7 @@ export interface StandbyHost {
 export interface StandbyObserved {
   /** Unix milliseconds. */
   readonly wallTime: number;
-  /** The time since this master saw a new holder, or a new `barrier` (request for a round). */
+  /** The time since this master saw a new holder, a first round, or a new `barrier`. */
   readonly waitedMs: Millis;
   /** The holder's last report to this master. */
   readonly report: HolderReport | undefined;

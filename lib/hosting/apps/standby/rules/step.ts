@@ -20,7 +20,15 @@ import {
   LEASE_EXPIRY_MS,
   STANDBY_REPLACE_MS,
 } from "../limits.ts";
-import { currentStandby, liveMarkers, liveOptions, withMember, withStandby } from "./changes.ts";
+import {
+  canSync,
+  currentStandby,
+  liveMarkers,
+  liveOptions,
+  releasesInUse,
+  withMember,
+  withStandby,
+} from "./changes.ts";
 import { stepHandover } from "./handover.ts";
 import { isHolderWorking, type StandbyHost, type StandbyObserved } from "./observed.ts";
 import { stepTakeover } from "./takeover.ts";
@@ -33,7 +41,7 @@ export function stepStandby(record: AppRecord, observed: StandbyObserved): AppRe
   if (!isWanted(record)) return withoutStandby(record);
   const standby = currentStandby(record);
   if (standby === undefined) return beginGeneration(record, observed);
-  for (const rule of [followMigration, stepHandover, stepTakeover, chooseMember]) {
+  for (const rule of [followReleases, followMigration, stepHandover, stepTakeover, chooseMember]) {
     const next = rule(record, standby, observed);
     if (next !== record) return next;
   }
@@ -61,12 +69,7 @@ export function awaitsRound(record: AppRecord, observed: StandbyObserved): boole
  * no lease, so the standby ends as soon as a rollout may start one of them on the volumes.
  */
 function isWanted(record: AppRecord): boolean {
-  if (liveOptions(record) === undefined) return false;
-  const rollout = rolloutOf(record);
-  if (rollout === undefined) return true;
-  const furthestStep = rollout.failure?.step ?? rollout.step;
-  return ["copy", "build", "install"].includes(furthestStep) ||
-    releaseOf(record, rollout.to)?.application.standby !== undefined;
+  return releasesInUse(record).every((application) => application?.standby !== undefined);
 }
 
 function withoutStandby(record: AppRecord): AppRecord {
@@ -118,6 +121,14 @@ function withoutPromotion(record: AppRecord): AppRecord {
   if (!record.standby) return record;
   const { handover, takeover, failure, ...standby } = record.standby;
   return (handover ?? takeover ?? failure) === undefined ? record : { ...record, standby };
+}
+
+/** Ends "in sync" before a release starts whose responses would not wait for all its writes. */
+function followReleases(record: AppRecord, standby: StandbyRecord): AppRecord {
+  if (!standby.isInSync || releasesInUse(record).every((each) => canSync(standby, each))) {
+    return record;
+  }
+  return withStandby(record, { ...standby, isInSync: undefined });
 }
 
 /**

@@ -1,6 +1,7 @@
 /**
  * A takeover is a failover to the standby after the holder (the member that has the volumes) has
- * failed. It loses the writes since the standby's last round (its copy of the files).
+ * failed. It loses the writes since the standby's last round (its copy of the files). If
+ * the standby is in sync, no response has acknowledged any of them.
  *
  * The master first stops renewing the holder's lease, and promotes the standby only once that lease
  * has expired. So the programs never run on both members.
@@ -9,7 +10,7 @@ import type { Millis } from "../../../../base/core/mod.ts";
 import { RESTART_GRACE_MS } from "../../limits.ts";
 import type { AppRecord, StandbyRecord } from "../../records.ts";
 import { LEASE_EXPIRY_MS } from "../limits.ts";
-import { generationOf, liveOptions, promote, withStandby } from "./changes.ts";
+import { generationOf, liveOptions, promote, takesOver, withStandby } from "./changes.ts";
 import { confirmedRound } from "./lease.ts";
 import type { StandbyObserved } from "./observed.ts";
 
@@ -28,18 +29,19 @@ export function stepTakeover(
   standby: StandbyRecord,
   observed: StandbyObserved,
 ): AppRecord {
-  const { holder, member, takeover, isEligible, needsAdoption } = standby;
+  const { holder, member, takeover, isInSync, needsAdoption } = standby;
+  const isAutomatic = takesOver(record, standby);
   const obstacle = promotionObstacle(standby, observed);
   if (takeover === undefined) {
     const hasFailed = observed.report?.loss !== undefined ||
       observed.silentMs + LEASE_EXPIRY_MS >= toleratedSilenceMs(record, standby, observed);
-    if (!hasFailed || !isEligible || needsAdoption || obstacle !== undefined) return record;
+    if (!hasFailed || !isAutomatic || needsAdoption || obstacle !== undefined) return record;
     if (!hasLostRounds(standby, observed)) return startTakeover(record, standby, "automatic");
-    return withStandby(record, { ...standby, isEligible: false });
+    return withStandby(record, { ...standby, isEligible: false, isInSync: undefined });
   }
   if (observed.waitedMs < LEASE_EXPIRY_MS) return record;
   const round = observed.stored?.round;
-  const isAllowed = takeover === "commanded" || (isEligible && !hasLostRounds(standby, observed));
+  const isAllowed = takeover === "commanded" || (isAutomatic && !hasLostRounds(standby, observed));
   if (obstacle !== undefined || !isAllowed || member === undefined || round === undefined) {
     const failure = takeover === "commanded" ? obstacle : undefined;
     return withStandby(record, { ...standby, takeover: undefined, failure });
@@ -51,6 +53,7 @@ export function stepTakeover(
     from: holder.name,
     to: member.name,
     lostSince: round.capturedAt,
+    ...isInSync && !needsAdoption && !hasLostRounds(standby, observed) && { wasInSync: isInSync },
     ...loss && { loss },
   };
   return promote(record, standby, member, { hasRound: false, isEligible: false, failover });

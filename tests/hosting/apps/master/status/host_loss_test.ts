@@ -93,7 +93,7 @@ Deno.test("a new volume goes beside one that its application depends on", async 
   assertEquals(await forecast(world, shop), [
     "If node2 fails: shop/app stops; shop needs db/main, which stops",
     ...["shop", "db"].map((app) =>
-      `Add "standby": true to ${app}, for an asynchronous copy that takes over; that needs --isolate`
+      `Add "standby": true to ${app}, for a second copy that takes over; that needs --isolate`
     ),
   ]);
   const tagged = { ...shop, ...daemons({ app: { on: { n: "3" } } }) };

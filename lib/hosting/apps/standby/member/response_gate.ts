@@ -1,0 +1,202 @@
+/**
+ * Holds an application's responses until its standby has the files, in the phases that
+ * `../rules/holder_sync.ts` decides. A *round* is one transfer of the changes to the standby.
+ */
+import { ClusterError, firstWords, type Millis } from "../../../../base/core/mod.ts";
+import { type Application, standbyOptionsOf } from "../../config/mod.ts";
+import { nextEvent } from "../../dependencies.ts";
+import { DEPLOY_TICK_MS, ROUND_ERROR_CHARACTERS } from "../../limits.ts";
+import {
+  HOLD_MS,
+  QUICK_ROUND_MS,
+  SLOW_FILE_MS,
+  SLOW_HOLD_MS,
+  STALL_MS,
+  STALLS,
+} from "../limits.ts";
+import type { HolderReport } from "../messages.ts";
+import {
+  afterGrant,
+  afterRound,
+  beginSync,
+  canSync,
+  generationOf,
+  type HolderSync,
+  isHolding,
+  leaveSync,
+  wantsRound,
+} from "../rules/mod.ts";
+import type { AppContext } from "./dependencies.ts";
+import type { HolderLease } from "./holder_lease.ts";
+import type { OutgoingRounds } from "./outgoing_rounds.ts";
+
+/** The gate's part of a report, and what to call if the master grants the lease for it. */
+interface SyncReport {
+  readonly fields: Pick<HolderReport, "isInSync" | "slowFile">;
+  granted(): void;
+}
+
+/** The held responses of one application. */
+export class ResponseGate {
+  readonly #context: AppContext;
+  readonly #rounds: OutgoingRounds;
+  readonly #lease: HolderLease;
+  readonly #reportSoon: () => void;
+  readonly #held = new Set<PromiseWithResolvers<void>>();
+  #sync: HolderSync = beginSync(false, 0);
+  /** The standby and the generation that `#sync` is about. */
+  #standbyKey: string | undefined;
+  /** What the last report said of the rounds. */
+  #reported: Pick<HolderReport, "round" | "failure"> = {};
+  /** When each of the stalls ended that responses have had in a row. */
+  #stalls: Millis[] = [];
+  #slow: { readonly file: NonNullable<HolderReport["slowFile"]>; readonly at: Millis } | undefined;
+
+  constructor(
+    context: AppContext,
+    rounds: OutgoingRounds,
+    lease: HolderLease,
+    reportSoon: () => void,
+  ) {
+    this.#context = context;
+    this.#rounds = rounds;
+    this.#lease = lease;
+    this.#reportSoon = reportSoon;
+  }
+
+  /** See `MemberStandbys.awaitStandby`. */
+  async pass(): Promise<void> {
+    const { node: { ports: { clock } }, over } = this.#context;
+    if (over.aborted) throw this.#refusal();
+    this.#follow();
+    if (this.#sync.phase === "behind") return;
+    const startedAt = clock.now();
+    const response = Promise.withResolvers<void>();
+    const giveUp = () => this.#held.has(response) && this.#leave();
+    const limit = clock.setTimer(HOLD_MS, giveUp);
+    this.#held.add(response);
+    this.#rounds.catchUp().then(response.resolve, giveUp);
+    try {
+      await response.promise;
+    } finally {
+      limit.cancel();
+      this.#held.delete(response);
+      if (this.#noteWait(startedAt)) this.#countStall(startedAt);
+      else this.#stalls = [];
+    }
+  }
+
+  /** Adds to a report that has this `status` of the rounds. */
+  report(status: Pick<HolderReport, "round" | "failure">): SyncReport {
+    const { clock } = this.#context.node.ports;
+    this.#follow();
+    // The standby has lost a round, as when its disk was restored.
+    if ((status.round?.number ?? 0) < (this.#reported.round?.number ?? 0)) this.#leave();
+    this.#reported = status;
+    const sync = this.#sync;
+    // A master of 0.8.0 would refuse these fields, but it has no release that waits.
+    const isUsed = this.#releases().some((each) => standbyOptionsOf(each)?.wait);
+    if (!isUsed) return { fields: {}, granted() {} };
+    const { file: slowFile, at = -Infinity } = this.#slow ?? {};
+    const fields = {
+      ...sync.phase === "in-sync" && { isInSync: true },
+      ...sync.phase === "leaving" && { isInSync: false },
+      ...slowFile && clock.now() - at < SLOW_FILE_MS && { slowFile },
+    };
+    const granted = () => {
+      this.#sync = afterGrant(this.#sync, sync);
+      if (this.#sync.phase === "behind") this.#held.forEach(({ resolve }) => resolve());
+    };
+    return { fields, granted };
+  }
+
+  /** Brings the standby back in sync whenever it can, until `context.over` aborts. */
+  async run(): Promise<void> {
+    const { node: { ports: { clock } }, onAssigned, over } = this.#context;
+    const refuse = () => this.#held.forEach(({ reject }) => reject(this.#refusal()));
+    let trial: Promise<void> | undefined;
+    while (!over.aborted) {
+      this.#follow();
+      if (this.#sync.phase === "leaving" && this.#lease.leftMs === 0) refuse();
+      trial ??= this.#tryRounds().finally(() => trial = undefined);
+      await nextEvent(clock, onAssigned, DEPLOY_TICK_MS, over);
+    }
+    refuse();
+  }
+
+  /** Sends rounds for as long as each brings the next phase. */
+  async #tryRounds(): Promise<void> {
+    const { clock } = this.#context.node.ports;
+    while (wantsRound(this.#sync, clock.now()) && this.#mayTry()) {
+      const asked = this.#sync;
+      const startedAt = clock.now();
+      const isConfirmed = await this.#rounds.catchUp().then(() => true, () => false);
+      this.#follow();
+      if (!isConfirmed) return;
+      const isQuick = !this.#noteWait(startedAt) && clock.now() - startedAt < QUICK_ROUND_MS;
+      this.#sync = afterRound(this.#sync, asked, isQuick, clock.now());
+      if (this.#sync === asked) return;
+      if (this.#sync.phase === "in-sync") this.#reportSoon();
+    }
+  }
+
+  #mayTry(): boolean {
+    const { standby } = this.#context.assignment();
+    return standby?.hasRound === true && standby.handover?.step !== "stop" && this.#canSync() &&
+      this.#reported.failure === undefined;
+  }
+
+  /** Starts over for another standby or generation, and leaves if not every response is held. */
+  #follow(): void {
+    const { node: { ports: { clock } }, assignment } = this.#context;
+    const { member, volumes = {}, isInSync = false } = assignment().standby ?? {};
+    const key = `${member?.id} ${generationOf(volumes)}`;
+    if (key !== this.#standbyKey) {
+      this.#standbyKey = key;
+      this.#reported = {};
+      // A response that is held by now may have given up on its round.
+      this.#sync = beginSync(isInSync && this.#held.size === 0, clock.now());
+    }
+    if (isHolding(this.#sync) && !this.#canSync()) this.#leave();
+  }
+
+  #leave(): void {
+    this.#stalls = [];
+    this.#sync = leaveSync(this.#sync, this.#context.node.ports.clock.now());
+    this.#reportSoon();
+  }
+
+  #canSync(): boolean {
+    const { standby } = this.#context.assignment();
+    return standby?.holder.id === this.#context.node.id &&
+      this.#releases().every((application) => canSync(standby, application));
+  }
+
+  /** The releases that have workers here, or are about to. */
+  #releases(): Application[] {
+    const { assignment, releases } = this.#context;
+    return releases().concat(assignment().run?.release.application ?? []);
+  }
+
+  /** Remembers the large file that has made a wait long, and returns whether that was a stall. */
+  #noteWait(startedAt: Millis): boolean {
+    const at = this.#context.node.ports.clock.now();
+    const { slowest } = this.#rounds.lastRound;
+    if (slowest === undefined || at - startedAt < SLOW_HOLD_MS) return false;
+    const path = firstWords(slowest.path, ROUND_ERROR_CHARACTERS);
+    this.#slow = { file: { path, bytes: slowest.bytes }, at };
+    return at - startedAt >= STALL_MS;
+  }
+
+  /** Responses that overlap share their rounds, so they count as one stall. */
+  #countStall(startedAt: Millis): void {
+    if (startedAt < (this.#stalls.at(-1) ?? 0)) return;
+    this.#stalls.push(this.#context.node.ports.clock.now());
+    if (this.#stalls.length >= STALLS) this.#leave();
+  }
+
+  #refusal(): ClusterError {
+    const { app, node } = this.#context;
+    return new ClusterError("NOT_READY", `${node.self.name} has lost the lease of ${app}`);
+  }
+}
