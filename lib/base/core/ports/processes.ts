@@ -86,9 +86,16 @@ export interface Isolation {
  * The sandboxes that can write the same files, whichever code started them. Each is killed when
  * the fence's lease ends, even if we are frozen, and at once if we die.
  */
-export interface ProcessFence extends Disposable {
+export interface ProcessFence extends VolumeWriters, Disposable {
   /** Whether none of its processes is left. */
   readonly isEmpty: boolean;
+}
+
+/**
+ * The processes that can write an application's volumes: those with its name in `Isolation.fence`
+ * or `$MUSTER_APP`. Without a sandbox, that misses daemons and commands with a terminal.
+ */
+export interface VolumeWriters {
   /**
    * Stops all its processes, and resolves once none is inside a system call that could still write.
    * New sandboxes wait meanwhile. They all go on after `limitMs`, whatever happens to us.
@@ -107,7 +114,7 @@ export interface ProcessFence extends Disposable {
 /** Among `mappedInodes` if a process uses Linux's asynchronous I/O, of which inotify says nothing. */
 export const ASYNC_IO = "aio";
 
-/** A pause of the processes of a {@linkcode ProcessFence}. */
+/** A pause of some {@linkcode VolumeWriters}. */
 export interface ProcessPause {
   /** Ends it. Resolves to whether no process has run since it began. It may be called again. */
   resume(): Promise<boolean>;
@@ -444,8 +451,10 @@ export interface Processes {
   isolate?(data: string, options: IsolationOptions): Promise<readonly string[]>;
   /** Enables `Isolation.fence` for a name, until the result is disposed of. */
   openFence?(name: string, lease: ProgramLease): ProcessFence;
-  /** For how long such sandboxes have been paused so far. Only its growth has a meaning. */
-  pausedMs?(isolation: Isolation | undefined): number;
+  /** An application's processes, whether or not it has a fence. */
+  writersOf?(app: string): VolumeWriters;
+  /** For how long such processes have been paused so far. Only its growth has a meaning. */
+  pausedMs?(start: Pick<ProgramStart, "isolation" | "env">): number;
   /**
    * Tries a sandbox in an image, and enables `Isolation.image`. Only a success is remembered.
    *

@@ -1,13 +1,13 @@
 /**
  * A *fence* groups the sandboxes that can write an application's volumes. They are killed when its
  * *lease* (the master's time-limited permission to write) ends, so that a standby on another member
- * can take over. They can also be paused while the volumes are copied.
+ * can take over.
  */
 import type { Millis, ProcessFence, ProcessPause, ProgramLease } from "../../core/mod.ts";
 import { groupExit } from "./group_exit.ts";
 import type { Guard, StopPolicy } from "./guard.ts";
-import type { Pause, SandboxGroup } from "./pause/mod.ts";
 import { groupSignals } from "./process_group.ts";
+import { Writers } from "./writers.ts";
 
 /**
  * Milliseconds before the end of a lease at which workers get their stop signal. Redis saves some
@@ -16,30 +16,32 @@ import { groupSignals } from "./process_group.ts";
 const LEASE_NOTICE_MS: Millis = 2_000;
 
 /** A sandbox that may still have processes. */
-interface FencedSandbox extends SandboxGroup {
+interface FencedSandbox {
   readonly fence: string;
   readonly guard: Guard;
-  /** Whether it may run its program. Until then, a pause need not stop it. */
-  isAdmitted: boolean;
 }
 
-/** The open fences of a node. */
+/** The open fences of a node, and the writers of each application, with or without a fence. */
 export class Fences {
   readonly #open = new Map<string, Fence>();
   /** Shared, so that a fence that is opened again knows of sandboxes that are still dying. */
   readonly #sandboxes = new Map<number, FencedSandbox>();
+  readonly #writers = new Map<string, Writers>();
 
   /** See `Processes.openFence`. */
   open(name: string, lease: ProgramLease): ProcessFence {
     if (this.#open.has(name)) throw new Error(`The fence ${name} is already open`);
-    const fence = new Fence(name, lease, this.#sandboxes, () => this.#open.delete(name));
+    const onClosed = () => this.#open.delete(name);
+    const fence = new Fence(name, lease, this.#sandboxes, this.writersOf(name), onClosed);
     this.#open.set(name, fence);
     return fence;
   }
 
-  /** See `Processes.pausedMs`. */
-  pausedMs(name: string): Millis {
-    return this.#open.get(name)?.pausedMs ?? 0;
+  /** See `Processes.writersOf`. */
+  writersOf(name: string): Writers {
+    const writers = this.#writers.get(name) ?? new Writers();
+    this.#writers.set(name, writers);
+    return writers;
   }
 
   /** The fence for a new sandbox. Throws unless it has a lease. */
@@ -57,32 +59,28 @@ export class Fences {
 export class Fence implements ProcessFence {
   readonly #name: string;
   readonly #sandboxes: Map<number, FencedSandbox>;
+  readonly #writers: Writers;
   readonly #unsubscribe: () => void;
   readonly #onClosed: () => void;
   #lease: ProgramLease | undefined;
-  #pause: Pause | undefined;
-  #earlierPausesMs: Millis = 0;
 
   constructor(
     name: string,
     lease: ProgramLease,
     members: Map<number, FencedSandbox>,
+    writers: Writers,
     onClosed: () => void,
   ) {
     this.#name = name;
     this.#lease = lease;
     this.#sandboxes = members;
+    this.#writers = writers;
     this.#onClosed = onClosed;
     this.#unsubscribe = lease.onRenewed.subscribe(() => this.#renew());
   }
 
   get leftMs(): Millis {
     return Math.max(0, this.#lease?.leftMs ?? 0);
-  }
-
-  get pausedMs(): Millis {
-    const currentMs = this.#pause === undefined ? 0 : performance.now() - this.#pause.startedAt;
-    return this.#earlierPausesMs + Math.ceil(currentMs);
   }
 
   get isEmpty(): boolean {
@@ -105,21 +103,9 @@ export class Fence implements ProcessFence {
     return { ...policy, lease, ...isWorker && { noticeMs: LEASE_NOTICE_MS } };
   }
 
-  /** Adds a sandbox that has been spawned, but runs no program until `admit`. */
-  add(sandbox: SandboxGroup, guard: Guard): void {
-    this.#sandboxes.set(sandbox.leader, {
-      ...sandbox,
-      fence: this.#name,
-      guard,
-      isAdmitted: false,
-    });
-  }
-
-  /** Waits for the end of any pause. Later pauses include the sandbox. */
-  async admit(leader: number): Promise<void> {
-    while (this.#pause !== undefined) await this.#pause.ended;
-    const member = this.#sandboxes.get(leader);
-    if (member !== undefined) member.isAdmitted = true;
+  /** Adds a sandbox that has been spawned. */
+  add(leader: number, guard: Guard): void {
+    this.#sandboxes.set(leader, { fence: this.#name, guard });
   }
 
   /** Forgets a killed sandbox once its process 1, which is the last to exit, has ended. */
@@ -129,23 +115,12 @@ export class Fence implements ProcessFence {
     this.#sandboxes.delete(leader);
   }
 
-  async pause(limitMs: Millis): Promise<ProcessPause> {
-    const { Pause } = await import("./pause/mod.ts");
-    while (this.#pause !== undefined) await this.#pause.ended;
-    const pause = new Pause(this.#admitted(), limitMs);
-    this.#pause = pause;
-    // This callback is registered first, so it clears `#pause` before any waiter resumes.
-    void pause.ended.then(() => {
-      this.#earlierPausesMs = this.pausedMs;
-      this.#pause = undefined;
-    });
-    await pause.begin();
-    return pause;
+  pause(limitMs: Millis): Promise<ProcessPause> {
+    return this.#writers.pause(limitMs);
   }
 
-  async mappedInodes(): Promise<ReadonlySet<string>> {
-    const { mappedInodes } = await import("./pause/mod.ts");
-    return await this.#pause?.mappedInodes() ?? await mappedInodes(this.#admitted());
+  mappedInodes(): Promise<ReadonlySet<string>> {
+    return this.#writers.mappedInodes();
   }
 
   [Symbol.dispose](): void {
@@ -162,9 +137,5 @@ export class Fence implements ProcessFence {
 
   #own(): FencedSandbox[] {
     return [...this.#sandboxes.values()].filter(({ fence }) => fence === this.#name);
-  }
-
-  #admitted(): FencedSandbox[] {
-    return this.#own().filter(({ isAdmitted }) => isAdmitted);
   }
 }

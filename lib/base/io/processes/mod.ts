@@ -18,6 +18,7 @@
  * | spawning it, on record before it runs      | `spawner.ts`, `gate.ts`, `launch.ts`       |
  * | stopping it if we die or its lease ends    | `guard.ts`                                 |
  * | the sandboxes under one lease              | `fences.ts`                                |
+ * | the processes that can write some volumes  | `writers.ts`                               |
  * | pausing them                               | `pause/`                                   |
  * | ranking it below the node                  | `priorities.ts`                            |
  * | resetting signals that the node ignores    | `default_signals.ts`                       |

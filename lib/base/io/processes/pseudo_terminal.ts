@@ -7,6 +7,7 @@ import {
 import { withoutSecrets } from "./environment.ts";
 import { programIn } from "./sandbox_processes.ts";
 import { behindShell } from "./sandbox_scripts.ts";
+import { writerOf } from "./writers.ts";
 
 /**
  * Runs `script` ($1) with a shell command ($2). `script` passes that to `$SHELL`, so the command's
@@ -37,7 +38,7 @@ export class PseudoTerminal {
     const run = `exec ${start.command.map(shellQuoted).join(" ")} 3>&-`;
     const inner = "SHELL=$MUSTER_SHELL; unset MUSTER_SHELL; " +
       `command -p stty iutf8 ${sizeWords(window).join(" ")}; command -p tty >&3; ` +
-      (start.isolation?.fence === undefined ? run : behindShell(run));
+      (start.isolation && writerOf(start) ? behindShell(run) : run);
     this.command = ["/bin/sh", "-c", OUTER, "sh", script, inner];
   }
 

@@ -11,6 +11,7 @@ import { cannotRun } from "./may_run.ts";
 import { atMost } from "./output_pipe.ts";
 import { Priorities } from "./priorities.ts";
 import type { Sandbox } from "./sandbox.ts";
+import { writerOf } from "./writers.ts";
 
 /**
  * Milliseconds that a start or an exit waits for the on-disk record of process groups. A healthy
@@ -41,7 +42,7 @@ export interface Spawned {
  * 1. Its guard starts.
  * 2. It is spawned, but waits for its preamble, in a gate or a sandbox.
  * 3. Its group is named to the guard, and written to the data directory.
- * 4. It gets its preamble, once its fence is not paused, and runs.
+ * 4. It gets its preamble, once its application is not paused, and runs.
  *
  * Without `sh` there is neither guard nor gate, and only the data directory has it, a moment late.
  */
@@ -93,17 +94,23 @@ export class Spawner {
     if (start.isolation !== undefined) this.sandbox?.maintain(child);
     if (guard !== undefined) {
       this.#priorities?.lowerSession(child, guard, priority);
-      fence?.add({ leader: child.pid, hasTerminal: window !== undefined }, guard);
+      fence?.add(child.pid, guard);
     }
-    const input = this.#release(child, guard, start, policy, launch.preamble, fence);
+    // Only in a sandbox can a command with a terminal be paused: see `behindShell`.
+    const app = window && start.isolation === undefined ? undefined : writerOf(start);
+    const writers = app === undefined ? undefined : this.fences.writersOf(app);
+    const admit = () => writers?.admit({ leader: child.pid, hasTerminal: window !== undefined });
+    const input = this.#release(child, guard, start, policy, launch.preamble, admit);
     const forget = async () => {
       const released = launch.release?.();
       const removed = start.isProbe ? undefined : this.record?.remove(child.pid);
+      const emptied = fence?.remove(child.pid);
+      void Promise.all([input, emptied]).then(() => writers?.remove(child.pid));
       await Promise.all([
         released,
         input,
         guard?.dismiss(),
-        fence && atMost(KILL_WAIT_MS, fence.remove(child.pid)),
+        emptied && atMost(KILL_WAIT_MS, emptied),
         removed && atMost(RECORD_WAIT_MS, removed),
       ]);
     };
@@ -130,7 +137,7 @@ export class Spawner {
     { stopSignal, isProbe }: ProgramStart,
     { delayMs = 0, stopTimeoutMs, mark, lease, isProcessOne }: StopPolicy,
     preamble: string | undefined,
-    fence: Fence | undefined,
+    admit: () => Promise<void> | undefined,
   ): Spawned["input"] {
     const input = stdin.getWriter();
     // Ignore a broken pipe: the program's exit is reported separately.
@@ -149,7 +156,7 @@ export class Spawner {
     if (recorded !== undefined && mark === undefined) await guard?.forgoGrace();
     const restored = recorded?.then((isRecorded) => isRecorded ? guard?.restoreGrace() : undefined);
     if (restored !== undefined) await atMost(RECORD_WAIT_MS, restored);
-    await fence?.admit(pid);
+    await admit();
     // We may have been frozen meanwhile.
     if (lease?.leftMs === 0) await guard?.renew();
     else if (preamble !== undefined) {

@@ -18,6 +18,7 @@ import {
   type StopSignal,
   tryParseJson,
   type UsageOfGroups,
+  type VolumeWriters,
   WRITE_CHUNK_BYTES,
 } from "../../core/mod.ts";
 import { startCommand } from "./command_process.ts";
@@ -39,6 +40,7 @@ import { takenPortNote } from "./taken_ports.ts";
 import { TopDownStop } from "./top_down_stop.ts";
 import { TreeMeter } from "./tree_meter.ts";
 import { windowsScriptNote } from "./windows_scripts.ts";
+import { writerOf } from "./writers.ts";
 
 /** Milliseconds within which even a busy machine has set up a sandbox. */
 const SANDBOX_SETUP_MS = 2_000;
@@ -83,9 +85,15 @@ export class SystemProcesses implements Processes {
     return this.#spawner.fences.open(name, lease);
   }
 
+  /** See `Processes.writersOf`. */
+  writersOf(app: string): VolumeWriters {
+    return this.#spawner.fences.writersOf(app);
+  }
+
   /** See `Processes.pausedMs`. */
-  pausedMs(isolation: ProgramStart["isolation"]): number {
-    return isolation?.fence === undefined ? 0 : this.#spawner.fences.pausedMs(isolation.fence);
+  pausedMs(start: Pick<ProgramStart, "isolation" | "env">): number {
+    const app = writerOf(start);
+    return app === undefined ? 0 : this.#spawner.fences.writersOf(app).pausedMs;
   }
 
   /** See `Processes.enableImages`. */

@@ -100,7 +100,7 @@ export class CheckCommand {
 
   /** Sets a timer that does not count the time for which the check's sandbox is paused. */
   #setRunningTimer(delayMs: Millis, callback: () => void): Timer {
-    const pausedMs = () => this.#processes.pausedMs?.(this.#start.isolation) ?? 0;
+    const pausedMs = () => this.#processes.pausedMs?.(this.#start) ?? 0;
     const before = pausedMs();
     let timer = setAwakeTimer(this.#clock, delayMs, () => {
       const lostMs = pausedMs() - before;

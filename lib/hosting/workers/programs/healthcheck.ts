@@ -27,7 +27,7 @@ export function healthcheckOf(
   if (healthcheck === undefined || startCheck === undefined) return undefined;
   const starter: Starter = {
     spawn: (_start, handler) => startCheck(handler),
-    pausedMs: (isolation) => processes.pausedMs?.(isolation) ?? 0,
+    pausedMs: (start) => processes.pausedMs?.(start) ?? 0,
   };
   const command = new CheckCommand(clock, starter, start, log, healthcheck.timeoutMs);
   return new Healthcheck(clock, command, healthcheck, report);

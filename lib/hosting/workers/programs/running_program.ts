@@ -174,7 +174,7 @@ export class RunningProgram {
     });
     this.#machine = new MachineRunner<ProgramInput, ProgramEffect>(
       ports.clock,
-      new StallWatch(this.supervision, () => host.processes.pausedMs?.(this.plan.isolation) ?? 0),
+      new StallWatch(this.supervision, () => host.processes.pausedMs?.(this.plan) ?? 0),
       { type: "tick" },
       (effect) => this.#perform(effect),
     );

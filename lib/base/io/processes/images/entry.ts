@@ -12,6 +12,7 @@ import {
 } from "../../../core/mod.ts";
 import { environmentOf } from "../environment.ts";
 import { behindShell, innerScript, startScript } from "../sandbox_scripts.ts";
+import { writerOf } from "../writers.ts";
 import { shellLine } from "../shell_words.ts";
 import { execShellScript, fifoMount, type InnerScripts, STOP_EXEC_SHELL } from "./exec_shell.ts";
 import { type HostTools, type ToolName, TOOLS } from "./host_tools.ts";
@@ -74,9 +75,9 @@ export function entryOf(
   };
   const run = scriptFor({ command });
   const accounts = accountScripts(image, tools);
-  // A sandbox with a `fence` is paused while its volumes are copied. script(1) stops itself
+  // A sandbox is paused while its volumes are copied. script(1) stops itself
   // if its own child stops, so a shell stands between them.
-  const pausable = start.isolation?.fence === undefined ? run : behindShell(run);
+  const pausable = writerOf(start) === undefined ? run : behindShell(run);
   const runProgram = window
     ? inTerminal(pausable, env["MUSTER_EXEC_ID"] ?? "", window, tools)
     : run;
