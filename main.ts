@@ -11,7 +11,7 @@ if (import.meta.main) {
     await (await import("./lib/hosting/web/mod.ts")).runProxy();
   }
   if (Deno.args[0] === "internal-backup-copies") {
-    await (await import("./lib/hosting/backups/member/consistency/mod.ts")).runConsistencyStep(
+    (await import("./lib/hosting/backups/member/consistency/mod.ts")).main(
       Deno.args.slice(1),
     );
   }

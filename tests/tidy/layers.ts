@@ -156,7 +156,7 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
   apps: `streams wire transport rpc part membership/swim membership consensus state/store state
     queues apps/placement logs secrets web certificates workers apps/config apps/files routes`,
   backups: `streams transport rpc part membership/swim membership consensus state/store state
-    security secrets web certificates apps/config apps/files apps/placement apps workers`,
+    security secrets certificates apps/config apps/files apps/placement apps workers`,
   postgres: "apps/config apps/files",
 
   // monitoring

@@ -71,7 +71,6 @@ const ON_ABORT = "lib/base/core/waiting/on_abort.ts";
 /** These read without a limit: what is embedded in the binary, or what they have just written. */
 const READ_OWN_FILES: readonly string[] = [
   "lib/cli/package/embedded_program.ts",
-  "lib/hosting/backups/member/consistency/changes.ts",
   "lib/hosting/backups/member/consistency/files.ts",
 ];
 

@@ -1,3 +1,5 @@
+import { CLUSTER_VERSION, versionIn } from "../core/mod.ts";
+
 /** In a member's description. Without it, a 0.8.0 master has earlier releases stored unverified. */
 export const BACKUP_JOBS_REVISION = { revision: 2 } as const;
 
@@ -7,4 +9,24 @@ export const BACKUP_JOBS_REVISION = { revision: 2 } as const;
  */
 export function hasUnverifiedTags(tags: readonly string[]): boolean {
   return tags.some((tag) => tag.startsWith("kept="));
+}
+
+/** Set for a member of 0.8.0, which lacks the job `save-moment`: why its volumes count as torn. */
+export function tearOfOldMember(
+  member: { readonly name: string; readonly tags: Readonly<Record<string, string>> } | undefined,
+): string | undefined {
+  if (member === undefined || versionIn(member.tags) >= CLUSTER_VERSION) return undefined;
+  return `${member.name} runs Muster 0.8, which reads files while they change: upgrade it`;
+}
+
+/**
+ * The reply to a 0.8.0 master, which asks for a volume's files with `save-volume`. It would call a
+ * torn volume complete, so that fails.
+ */
+export function onlyIfWhole(
+  [outcome = {}]: readonly { snapshot?: string; error?: string; torn?: string }[],
+): object {
+  const problem = outcome.error ?? outcome.torn;
+  if (problem !== undefined) throw new Error(problem);
+  return outcome;
 }

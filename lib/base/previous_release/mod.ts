@@ -5,7 +5,12 @@
  *
  * @module
  */
-export { BACKUP_JOBS_REVISION, hasUnverifiedTags } from "./backup_jobs.ts";
+export {
+  BACKUP_JOBS_REVISION,
+  hasUnverifiedTags,
+  onlyIfWhole,
+  tearOfOldMember,
+} from "./backup_jobs.ts";
 export {
   ANNOUNCED_CAPABILITIES,
   ANNOUNCED_TAG,

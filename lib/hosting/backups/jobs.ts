@@ -59,7 +59,19 @@ const JOBS = {
     }),
     reply: nothing,
   },
-  /** Stores a volume. Without `isConcurrent`, the member first cancels its other jobs. */
+  /** Stores the files of an application's volumes, all as of one moment. */
+  "save-moment": {
+    request: openObject({
+      access,
+      app: string,
+      volumes: array(openObject({ name: string, volume, tags: strings }), Infinity),
+    }),
+    reply: reply<(Saved | { error: string })[]>(),
+  },
+  /**
+   * Stores the output of a volume's `backup` command. Without `isConcurrent`, the member first
+   * cancels its other jobs.
+   */
   "save-volume": {
     request: openObject(
       { access, ...volumeName, volume, options: unchecked<VolumeOptions>(), tags: strings },
@@ -128,6 +140,8 @@ export interface Saved {
   readonly snapshot: string;
   /** What the operator should know. */
   readonly note?: string;
+  /** Set if it is not one moment: the file that is to blame, and the remedy. */
+  readonly torn?: string;
 }
 
 /** An archive that has been stored, or is not in use. */

@@ -47,10 +47,8 @@ export const REPOSITORY_LOCK_MS = 35 * 60_000;
 export const LOCK_RETRY_MS = 30_000;
 /** Milliseconds that a deletion waits for a lock: another cluster's archive holds one briefly. */
 export const DELETION_LOCK_MS = 10_000;
-/** Milliseconds for copying a volume's databases: 100 GB take as long on a slow disk. */
+/** Milliseconds for staging the files that change: 100 GB take as long on a slow disk. */
 export const CONSISTENCY_MS = 3_600_000;
-/** Reads of a volume in one run if Git repacks meanwhile: the later ones are short. */
-export const VOLUME_READS = 3;
 /** Milliseconds that restic gets to remove its lock when it is stopped: one request. */
 export const RESTIC_GRACE_MS = 3_000;
 /** Milliseconds that restic gets to exit by itself after an upload has failed: a few requests. */
@@ -81,8 +79,6 @@ export const OUTPUT_CHARACTERS = 64_000_000;
 export const LISTED_CHARACTERS = 500_000;
 /** Snapshots that one command deletes: their ids must fit a command line. */
 export const FORGOTTEN_SNAPSHOTS = 1_000;
-/** Files that restic 0.14 may skip without a reason in one backup: their paths are in memory. */
-export const UNEXPLAINED_FILES = 100_000;
 /** Bytes of a file that is read whole: the largest is a recovery order for 2,048 volumes. */
 export const SMALL_FILE_BYTES = 1_000_000;
 

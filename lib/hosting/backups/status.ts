@@ -172,7 +172,7 @@ function lateVolumes({ record: { settings }, apps, now, saving }: StatusInput): 
 }
 
 function withoutDetails({ error: _error, ...run }: RunReport): RunReport {
-  return { ...run, missed: run.missed.map(({ part }) => ({ part, reason: "" })), notes: [] };
+  return { ...run, missed: run.missed.map((each) => ({ ...each, reason: "" })), notes: [] };
 }
 
 function* faultsOf(input: StatusInput): Iterable<BackupFault> {
@@ -197,8 +197,8 @@ function* faultsOf(input: StatusInput): Iterable<BackupFault> {
     yield fault("overdue", `The last complete backup is ${formatAge(ageMs)} old`);
   }
   if (last?.state === "failed") yield fault("failed", "The last backup failed", last.error);
-  for (const { part, reason } of last?.missed ?? []) {
-    yield fault("failed", `The last backup lacks ${part}`, reason);
+  for (const { part, reason, isTorn } of last?.missed ?? []) {
+    yield fault("failed", `The last backup lacks ${isTorn ? "one moment of " : ""}${part}`, reason);
   }
   for (const note of last?.notes ?? []) {
     if (seesDetails) yield fault("note", "The last backup notes", note);

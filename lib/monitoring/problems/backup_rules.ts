@@ -60,14 +60,16 @@ export function* backupSymptoms(reports: Reports): Iterable<Symptom> {
       yield symptom;
       continue;
     }
-    const missed = status.last?.state === "partial"
-      ? status.last.missed.map(({ part }) => part)
-      : [];
+    const missed = status.last?.state === "partial" ? status.last.missed : [];
+    // Alerts omit `detail`. The reason for a torn volume names a file, but quotes no program.
+    const lacking = missed.map(({ part, isTorn, reason }) =>
+      isTorn ? `one moment of ${part}${reason && ` (${reason})`}` : part
+    );
     yield {
       ...symptom,
-      ...missed.length > 0 && { message: `The last backup lacks ${namesText(missed)}` },
+      ...missed.length > 0 && { message: `The last backup lacks ${namesText(lacking)}` },
       since: status.last?.endedAt,
-      possibleCauses: missed.flatMap((part) => possibleCausesOf(part, reports)),
+      possibleCauses: missed.flatMap(({ part }) => possibleCausesOf(part, reports)),
     };
   }
 }

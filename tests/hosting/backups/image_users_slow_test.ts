@@ -22,11 +22,12 @@ const ONE_USER = {
   programs: { web: WEB },
 };
 const DUMP = { path: "/dump", backup: 'id -u >"$MUSTER_BACKUP_DIR/user"', backupProgram: "web" };
+const WRITER = "cd /files; while sleep 0.01; do [ ! -e private/busy ] || echo >>private/busy; done";
 const IMAGE_USERS = {
   ...ONE_USER,
   users: "image",
   volumes: { ...ONE_USER.volumes, dump: DUMP },
-  programs: { web: WEB, admin: { ...WEB, user: "root" } },
+  programs: { web: WEB, admin: { ...WEB, user: "root", command: ["sh", "-c", WRITER] } },
 };
 const AS_ROOT = "shop --program admin";
 
@@ -71,6 +72,7 @@ Deno.test("backups bring back an image's users, also on a host with other ids", 
       `cd /files; mkdir private; printf key >private/key; chown -R 999:998 private
       chmod 600 private/key; chmod 700 private; chown 33:70 .; chmod 2750 .; chown 5:6 /dump`,
     );
+    await host.shell(AS_ROOT, "touch /files/private/busy; chown 7:8 /files/private/busy");
     const owners = await ownersOn(host, "/files");
     assertMatch(await host.muster("backups run"), /is complete/);
 

@@ -1,7 +1,6 @@
 /** Backs up a volume with several owners, and restores it into a pool with another range of ids. */
 import { assert, assertEquals, assertMatch, assertNotMatch, assertRejects } from "@std/assert";
 import type { Workplace } from "../../../lib/hosting/backups/repository/mod.ts";
-import { SkippedFiles } from "../../../lib/hosting/backups/repository/skipped_files.ts";
 import { createMember, installed, type Member } from "../../support/round_trip/member.ts";
 import { startWriter } from "../../support/round_trip/mod.ts";
 import { NEEDS_USER_POOL, UserPool } from "../../support/user_pool.ts";
@@ -53,8 +52,8 @@ print("ready", flush=True); sys.stdin.read()`;
 test("a directory that vanishes during a backup returns to its owner", async (old, fresh) => {
   const create = `import sqlite3; sqlite3.connect("a/b/db").execute("CREATE TABLE t(n)")`;
   await old.shell(`mkdir -p a/b; python3 -c '${create}'; chown -R 33:34 a`);
-  old.beforeRead = () => old.shell("[ ! -e a ] || mv a ..");
-  old.afterRead = () => old.reads < 3 && old.shell("[ -e a ] || mv ../a .");
+  old.beforeRead = () => old.shell("mv a ..");
+  old.afterRead = () => old.shell("mv ../a .");
   await fresh.fetch(await old.save());
   assertEquals(await fresh.shell("stat -c %u:%g a a/b a/b/db | uniq", fresh.restored), "33:34");
 });
@@ -75,20 +74,6 @@ test("a directory whose owner is outside the pool fails the backup", async (old)
   Deno.chownSync(`${old.live}/private/photos`, 4_242, 4_242);
   const restic = () => old.restic.backUp({ ...placeOf(old), paths: ["private"] }, [], () => {});
   await assertRejects(restic, Error, "private/photos");
-});
-
-test("a file that restic skips without a reason may only have been deleted", async (old) => {
-  await old.shell("mkdir private; touch private/old; chown -R 999 private; chmod 700 private");
-  const skipped = new SkippedFiles(old.host, placeOf(old));
-  const skip = (item: string) => skipped.add({ item, error: {} });
-  const { signal } = new AbortController();
-  // A file's ctime can lag behind the clock.
-  const isNew = `find private -name new -newerct @${(Date.now() + 1) / 1_000} | grep .`;
-  await old.shell(`until ${isNew}; do touch private/new; done`);
-  ["private/gone", "private/new", "private/new/inside"].forEach(skip);
-  assertEquals(await skipped.findUnread(signal), undefined);
-  skip("private/old");
-  assertEquals(await skipped.findUnread(signal), { item: "private/old" });
 });
 
 // A path through a link is what restic reads if a program swaps a directory at the right moment.

@@ -6,8 +6,10 @@ import {
   shownAddress,
 } from "../../../lib/hosting/backups/protocol/mod.ts";
 import {
+  BULK_TAG,
   chooseRun,
   type Forgotten,
+  lastCopy,
   lineReader,
   parseSnapshots,
   planExpiry,
@@ -17,6 +19,7 @@ import {
   type Snapshot,
   TAG,
   tagsOf,
+  tornReference,
 } from "../../../lib/hosting/backups/repository/mod.ts";
 import { ClusterError, randomBelow, SeededRandom, shuffle } from "../../../lib/base/core/mod.ts";
 
@@ -123,6 +126,39 @@ Deno.test("a forgotten volume expires with its runs, and a later one of that nam
   assertEquals(after(3, { a: 0 }), ["1: b", "2: state", "3: state,a"]);
   after(4, {});
   assertEquals(after(5, {}), ["1: b", "3: a", "4: state", "5: state"]);
+});
+
+Deno.test("torn runs replace the last whole one neither in retention nor in a restore", () => {
+  const torn = { part: "a", reason: "a/x@y, 100% of it, keeps changing" };
+  const listed = [1, 2, 3].flatMap((run) => {
+    const id = (digit: number) => `${run}${digit}`.repeat(32);
+    const tags = (format: string, fields: Parameters<typeof tagsOf>[0]) => [
+      format,
+      ...tagsOf({ cluster: "own", run, ...fields }),
+    ];
+    // No run is complete, so only the volume's own rule can keep the first.
+    const missed = run === 1 ? { missed: "b" } : { missed: "a", torn: tornReference(torn) };
+    return [
+      { id: id(1), tags: tags(BULK_TAG, { part: "a" }) },
+      { id: id(2), tags: tags(TAG, { part: "a", bulk: id(1).slice(0, 8) }) },
+      {
+        id: id(3),
+        tags: tags(TAG, { part: "manifest", started: run, has: `a@${id(2)}`, ...missed }),
+      },
+    ];
+  });
+  const snapshots = parseSnapshots(listed);
+  const runs = runsOf(snapshots);
+  assertEquals([runs[2]?.missed, runs[2]?.torn], [["a"], [torn]]);
+  const { expired } = planExpiry(snapshots, "own", 3, { hourly: 0, daily: 0, weekly: 0 });
+  assertEquals(expired.map((id) => id.slice(0, 2)), ["13", "23", "21", "22"]);
+
+  assertEquals([selectRun(runs, {}, "a")?.run, lastCopy(runs, "a")], [runs[0], runs[0]]);
+  assertMatch(String(selectRun(runs, {}, "a")?.warnings), /own-3 .* not one moment of a: choose/);
+  assertMatch(String(selectRun(runs, { id: "own-3" }, "a")?.warnings), /keeps changing/);
+  assertEquals(selectRun(runs.slice(1), {}, "a")?.run, runs[2]);
+  // An overlay is useless without its bulk.
+  assertEquals(runsOf(parseSnapshots(listed.slice(1)))[0]?.missed, ["b", "a"]);
 });
 
 Deno.test("the final manifest of a run replaces an interim one", () => {

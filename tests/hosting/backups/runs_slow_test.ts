@@ -98,10 +98,12 @@ Deno.test(
           }
           await site.ok("backups setup --keep-hourly 0 --keep-daily 0 --keep-weekly 0");
           await site.ok("backups run");
-          assertEquals(partsOf(2), ["manifest", "volume:db/dump", "volume:wiki/pages"]);
+          // A volume without a command has a bulk and an overlay.
+          const pages = ["volume:wiki/pages", "volume:wiki/pages"];
+          assertEquals(partsOf(2), ["manifest", "volume:db/dump", ...pages]);
           await site.fails("backups forget d", /no backup of d\b/);
           assertMatch(await site.ok("backups forget db"), /Deleted/);
-          assertEquals(partsOf(2), ["manifest", "volume:wiki/pages"]);
+          assertEquals(partsOf(2), ["manifest", ...pages]);
           const [, id] =
             /(\S+) +this +only release:wiki, volume/.exec(await site.ok("backups list")) ?? [];
           assertNotMatch(await site.ok(`backups verify --backup ${id}`), /partial/);
@@ -122,6 +124,33 @@ Deno.test(
           assertEquals(Deno.readTextFileSync(page), "text");
         },
       );
+
+      await t.step("a torn volume makes the run partial, and is restored on request", async () => {
+        const command = "while :; do echo >>log/entries; echo >>table/entries; sleep 0.01; done";
+        await site.deploy("books", 1, {
+          volumes: { log: { path: "log" }, table: { path: "table" } },
+          programs: { main: { command, protocol: "none", minHealthyMs: 0 } },
+        });
+        assertMatch(await site.ok("backups run"), /is complete/);
+        const log = `${folder}/ada/volumes/books/log/data`;
+        // This runs just after restic has read the volume. Only restic could read such a name.
+        const create = String.raw`touch ${log}/other "${log}/$(printf 'caf\351')"`;
+        site.replaceCommands({ ls: `[ -d ${log}/../copies ] && ${create}; exec restic "$@"` });
+        await site.fails("backups run", /Missed one moment of volume:books\/log[^]*is partial/);
+        for (const command of ["backups list", "status"]) {
+          const { out, err } = await site.run(command);
+          assertMatch(
+            out + err,
+            /one moment of volume:books\/log.*log\/caf.*: rename it/,
+          );
+        }
+        await site.ok("undeploy books");
+        assertMatch(await site.ok("volume restore books/log"), /Restored/);
+        assert(!existsSync(`${log}/other`));
+        const { runs }: TaskResults["list"] = JSON.parse(await site.ok("backups list --json"));
+        await site.ok(`volume restore books/log --backup ${runs.at(-1)?.id}`);
+        assert(existsSync(`${log}/other`));
+      });
 
       await t.step("a run that an undeploy overtakes is repeated", async () => {
         await site.deploy("blog", 1);

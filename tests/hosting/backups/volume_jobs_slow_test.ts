@@ -3,15 +3,15 @@
  * the backup, a disk that is nearly full, and `backup` commands with pipelines.
  *
  * `member.save` backs up the directory `live`, and `fetch` restores it into `restored`. A read is
- * one pass of restic over the volume, `room` is the free disk space, and `note` is a backup's
- * warning.
+ * restic's pass over the volume, `room` is the free disk space, `note` is a backup's warning, and
+ * `torn` says why it is not one moment.
  */
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { spawnSync } from "node:child_process";
 import { namesIn } from "../../support/in_folder.ts";
 import { outputOf } from "../../support/output_of.ts";
 import { createMember, installed, type Member } from "../../support/round_trip/member.ts";
-import { describe, roundTrip, SETUPS, startWriter } from "../../support/round_trip/mod.ts";
+import { describe, roundTrip, SETUPS, untilSettled } from "../../support/round_trip/mod.ts";
 
 const MIB = 2 ** 20;
 /** A Git that is new enough for the reftable format, if one is installed. */
@@ -54,32 +54,87 @@ test("a plain file named like an SQLite journal is left intact, and restored", a
   assertEquals(Deno.readTextFileSync(`${member.restored}/trade-journal`), "bought\n");
 });
 
-test("a directory that restic misses is read again, or the backup fails", async (member) => {
-  await member.shell("mkdir photos; echo cat > photos/1");
-  let missedReads = 1;
-  // To restic, this is a move into a directory that it has already read.
-  member.beforeRead = () => member.reads <= missedReads && member.shell("mv photos ..");
-  member.afterRead = () => member.shell("test -d photos || mv ../photos .");
+/** Appends each entry to a log, and then to a table. Both begin with much older data. */
+function tableWriter(log: string, table: string): string[] {
+  const script = `append() { echo >>"$1"; echo >>"$2"; }
+    head -c 20M /dev/urandom | tee "$1" >"$2"; echo ready
+    until read -t 0; do append "$@"; read -t 0.001 || true; done`;
+  return ["bash", "-ec", script, "bash", log, table];
+}
+
+test(
+  "a table and its write-ahead log in two volumes are restored as of one moment",
+  async (member) => {
+    const logs = await member.addVolume("logs");
+    await using _ = await member.startProgram(tableWriter(`${logs}/wal`, "table"));
+    const sizes: number[] = [];
+    for (const saved of await member.saveAll()) {
+      assert("snapshot" in saved && !saved.torn, JSON.stringify(saved));
+      await member.fetch(saved);
+      sizes.push(Deno.statSync(`${member.restored}/${namesIn(member.restored)}`).size);
+    }
+    const [table = 0, log = 0] = sizes;
+    assert(table > 20 * MIB && [0, 1].includes(log - table), `${table} entries, ${log} in the log`);
+  },
+  SETUPS.slice(-2),
+);
+
+test("a backup that is not one moment names the file, and can be restored", async (member) => {
+  await member.shell("echo cat > photo");
+  member.beforePass = () => member.shell("head -c 9999 /dev/zero >> log");
+  member.beforePause = () => Promise.reject(new Error("it cannot be paused"));
   const saved = await member.save();
+  assertMatch(String(saved.torn), /^files\/log keeps changing.* not be paused: run/);
   await member.fetch(saved);
-  assertEquals([saved.note, namesIn(`${member.restored}/photos`)], [undefined, ["1"]]);
-  // On a full disk, the member cannot fall back on making a local copy of the directory.
-  member.room = 0;
-  missedReads = Infinity;
-  await assertRejects(() => member.save(), Error, "photos/1 was moved");
+  assertEquals(namesIn(member.restored), ["log", "photo"]);
+  member.room = 5_000;
+  assertMatch(String((await member.save()).torn), /^files\/log .* lacks room/);
 });
 
-test("files that keep changing are stored consistently, or with a warning", async (member) => {
-  await member.shell("echo 0 > manifest; touch 0");
-  member.beforeRead = () => member.shell("n=$(cat manifest); rm $n; echo 1$n > manifest");
-  member.afterRead = () => member.shell("touch $(cat manifest)");
+test("a restore has the renames, links and deletions from during the read", async (member) => {
+  await member.shell(`mkdir photos blue green gone closed; echo cat > photos/1; ln photos/1 twin
+    echo 1 > blue/version; echo 2 > green/version; touch -r blue/version green/version
+    touch gone/file closed/old kind; echo old > same`);
+  await untilSettled();
+  // To restic, this is a move into a directory that it has already read.
+  member.beforeRead = () => member.shell("mv photos ..");
+  member.afterRead = () =>
+    member.shell(`mv ../photos .; mv blue swap; mv green blue; mv swap green; rm -r gone kind
+      mkdir kind; mkfifo kind/pipe; ln -s nowhere link; rm closed/old; chmod 500 closed
+      touch -r same ../time; echo new > same; touch -r ../time same`);
   const saved = await member.save();
   await member.fetch(saved);
-  await outputOf(["sh", "-c", "test -e $(cat manifest)"], member.restored);
-  assertEquals([saved.note, member.reads], [undefined, 2]);
-  member.room = 0;
-  assertMatch(String((await member.save()).note), /manifest.* changed/);
+  assertEquals(saved.torn, undefined);
+  const [live, restored] = await Promise.all([member.live, member.restored].map(describe));
+  for (const entry of [live, restored].flatMap((tree) => Object.values(tree!))) {
+    delete entry["changedAt"];
+  }
+  assertEquals(restored, live);
+
+  member.beforeRead = () => {};
+  member.afterRead = () => member.shell(String.raw`touch "$(printf 'caf\351')"`);
+  assertMatch(String((await member.save()).torn), /^files\/caf\ufffd .* not UTF-8/);
 });
+
+test("writes through a mapping are stored, although they change no timestamp", async (member) => {
+  const script = `import mmap, os, select
+files = [mmap.mmap(os.open(name, os.O_RDWR), 0) for name in ("first", "sec$ond")]
+step = 0
+while not select.select([0], [], [], 0.001)[0]:
+    step += 1
+    for file in files: file[:] = b"%09d" % step
+    if step == 1: print("ready", flush=True)`;
+  await member.shell("truncate -s 9 first 'sec$ond'");
+  await using _ = await member.startProgram(["python3", "-c", script]);
+  await untilSettled();
+  const steps = (directory: string) =>
+    ["first", "sec$ond"].map((name) => Number(Deno.readTextFileSync(`${directory}/${name}`)));
+  let afterRead = 0;
+  member.afterRead = () => afterRead = steps(member.live)[1]!;
+  await member.fetch(await member.save());
+  const [first = 0, second = 0] = steps(member.restored);
+  assert(second >= afterRead && [0, 1].includes(first - second), `${first} ${second}`);
+}, SETUPS.slice(-1));
 
 test("Git repositories that get commits during a backup are restored intact", async (member) => {
   const git = `${REFTABLE_GIT} -c user.name=a -c user.email=a@example.com -c gc.auto=0`;
@@ -89,8 +144,10 @@ test("Git repositories that get commits during a backup are restored intact", as
     for f in files reftable; do ${git} init -q -b main --ref-format=$f $f; done
     head -c 20M /dev/urandom > reftable/.git/padding; for n in $(seq 300); do echo $n > reftable/.git/p$n; done
     commit; echo ready; until read -t 0; do commit; done`;
-  await using _ = await startWriter(["bash", "-ec", script], member.live);
+  await using _ = await member.startProgram(["bash", "-ec", script]);
   await member.fetch(await member.save());
+  // As after a power cut, the commit in progress has left its locks.
+  await member.shell("find . -name '*.lock' -delete", member.restored);
   for (const format of ["files", "reftable"]) {
     const use = `${git} fsck; ${git} log -1; ${git} commit --allow-empty -m next`;
     await outputOf(["sh", "-ec", use], `${member.restored}/${format}`);
@@ -149,17 +206,6 @@ test("a backup command can give its run a warning", async (member) => {
   assertEquals(saved.note, "no server");
 }, SETUPS.slice(-1));
 
-test("Git repositories that vanish during every read cause only a warning", async (member) => {
-  const clone = () =>
-    member.shell(
-      `git init -q ${member.reads}; echo a | git -C ${member.reads} hash-object -w --stdin`,
-    );
-  await clone();
-  member.beforeRead = () => member.shell("rm -rf ./[0-9]");
-  member.afterRead = clone;
-  assertMatch(String((await member.save()).note), /changed during the backup/);
-});
-
 // This runs only in a sandbox, because outside one, root can read every directory.
 test("an unreadable directory fails the backup, also if its path is not UTF-8", async (member) => {
   await member.shell(String.raw`mkdir -p "$(printf 'caf\351')/photos"; chmod 0 caf*/photos`);
@@ -168,4 +214,6 @@ test("an unreadable directory fails the backup, also if its path is not UTF-8", 
   } finally {
     await member.shell("rmdir caf*/photos caf*");
   }
+  await member.shell("touch secret; chmod 0 secret");
+  assertMatch(String((await member.save()).torn), /^files\/secret cannot be read/);
 }, SETUPS.filter(({ isIsolated }) => isIsolated));

@@ -12,7 +12,7 @@ const [FEWEST_RUNS, MOST_RUNS] = [4, 40];
 /** Several rounds of a member's reports to the master. */
 const WATCH_MS = 5_000;
 
-/** A program's links lead neither restic nor the copy of its databases to anything private. */
+/** A program's links lead neither restic nor the staging of its files to anything private. */
 export async function links(site: Site): Promise<void> {
   const canary = crypto.randomUUID();
   const onDisk = (path: string) => path.replace("/var/lib", site.grace.disk);

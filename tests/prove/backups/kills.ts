@@ -5,7 +5,7 @@ import { RESTORE_STEPS, RUN_STEPS, type Step } from "./steps.ts";
 /** A step's own process, or a host with all its processes. */
 type Victim = "tool" | "grace" | "ada";
 
-/** Kills restic, the copy of the databases, or the backup command. */
+/** Kills restic, the staging of changed files, or the backup command. */
 export function killTool(site: Site, only?: string): Promise<void> {
   return killInRuns(site, "tool", only);
 }

@@ -255,9 +255,10 @@ export class Site {
     }
     if (missed.includes(BOOKS)) return;
     await inFolder(async (folder) => {
-      await this.restic("restore", idOf(BOOKS), "--target", folder);
-      const merge =
-        `import { runConsistencyStep } from "${CONSISTENCY}"; await runConsistencyStep(["merge"]);`;
+      for (const id of [String(run.parts.get(BOOKS)?.bulk), idOf(BOOKS)]) {
+        await this.restic("restore", id, "--target", folder);
+      }
+      const merge = `import { main } from "${CONSISTENCY}"; main(["merge"]);`;
       await outputOf([Deno.execPath(), "eval", merge], folder);
       checkDatabases(`${folder}/data`, ledger);
     });

@@ -17,7 +17,7 @@ export type Step = (site: Site) => Promise<number | void>;
 export const RUN_STEPS = {
   state: (site) => locking(site, /part=state/),
   release: (site) => locking(site, /part=release/),
-  copies: () => running(/^\/run\/muster .* ?make /),
+  copies: () => running(/^\/run\/muster .* ?stage /),
   volume: () => running(/^\S+restic .*ledger\/books/, isHalfway),
   command: () => running(/^sleep 0\.21 /),
   manifest: (site) => locking(site, /part=manifest/),

@@ -4,8 +4,8 @@ import { flagNumber } from "../support/table.ts";
 
 /**
  * The `trees` scenario of the backups proof. It backs up and restores random directory trees, one
- * for each seed. A restored tree must equal the original, except for differences that the backup
- * reported. It needs no cluster.
+ * for each seed. A restored tree must equal the original, and be one moment of its busy
+ * directory. It needs no cluster.
  */
 export async function trees(): Promise<void> {
   assert(SETUPS.length > 0, "restic is not installed");

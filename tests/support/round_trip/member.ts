@@ -1,12 +1,14 @@
 /**
- * A test fixture that backs up and restores one volume as a member does, with real processes and
+ * A test fixture that backs up and restores volumes as a member does, with real processes and
  * restic, but without a cluster.
  */
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import type { Accepting } from "../../../lib/hosting/apps/agent/mod.ts";
+import { backupCommandOf } from "../../../lib/hosting/apps/config/mod.ts";
 import { VolumeDisk } from "../../../lib/hosting/apps/volumes/volume_disk.ts";
 import type { Job, JobResult, Saved } from "../../../lib/hosting/backups/jobs.ts";
+import { MomentJob } from "../../../lib/hosting/backups/member/moment_job.ts";
 import { ReplayJob } from "../../../lib/hosting/backups/member/replay_job.ts";
 import { VolumeJobs } from "../../../lib/hosting/backups/member/volume_jobs.ts";
 import {
@@ -58,12 +60,22 @@ export interface Member extends AsyncDisposable {
   readonly restic: Restic;
   /** The free bytes that its disk reports. */
   room: number;
-  /** How often restic has read the volume in the last backup. */
-  reads: number;
-  /** Runs before each `restic backup`. */
+  /** How long each pause of the last backup has lasted. */
+  pausesMs: number[];
+  /** Runs before restic reads a volume. */
   beforeRead?: () => unknown;
-  /** Runs after restic has read the volume, before the check for files that changed meanwhile. */
+  /** Runs after that, before the files that changed meanwhile are staged. */
   afterRead?: () => unknown;
+  /** Runs before each pass over the volume, except those in a pause. */
+  beforePass?: () => unknown;
+  /** Runs just before each pause. */
+  beforePause?: () => unknown;
+  /** Starts a program of the application, which prints once it is ready, and ends with its input. */
+  startProgram(command: string[]): Promise<AsyncDisposable>;
+  /** Creates another volume, and returns its directory. */
+  addVolume(name: string): Promise<string>;
+  /** Backs up the files of all volumes. */
+  saveAll(): Promise<JobResult<"save-moment">>;
   /** Runs a script, in the member's pool if it has one. Default directory: the live volume. */
   shell(script: string, directory?: string): Promise<string>;
   /** Backs up the volume's files, or else the output of the command `backup`. */
@@ -95,12 +107,21 @@ export async function createMember(setup: Setup): Promise<Member> {
     const env = { PATH: `${dirname(restic)}:/usr/bin:/bin` };
     // The member probes for restic with `command -v`. This `PATH` finds the version under test.
     if (start.isProbe) return await startCommand({ ...start, env }, events);
-    if (start.command.includes("backup")) {
-      member.reads++;
-      await member.beforeRead?.();
-    }
-    if (start.command.includes("check")) await member.afterRead?.();
+    if (start.command.includes("copies/work/exclude")) await member.beforeRead?.();
+    if (start.command.includes("stage")) await member.afterRead?.();
     return await startCommand(start, events);
+  };
+  const writers = processes.writersOf(VOLUME_KEY.app);
+  const mappedInodes = writers.mappedInodes.bind(writers);
+  writers.mappedInodes = () => Promise.try(() => member.beforePass?.()).then(mappedInodes);
+  const pause = writers.pause.bind(writers);
+  writers.pause = async (limitMs) => {
+    await member.beforePause?.();
+    const startedAt = performance.now();
+    const paused = await pause(limitMs);
+    let resumed: Promise<boolean> | undefined;
+    const note = () => member.pausesMs.push(Math.round(performance.now() - startedAt));
+    return { resume: () => resumed ??= paused.resume().finally(note) };
   };
   Object.assign(processes, { startCommand: intercept });
 
@@ -109,6 +130,7 @@ export async function createMember(setup: Setup): Promise<Member> {
   const host = await openResticHost({ clock, processes, files, directory: `${data}/backups` });
   const disk = new VolumeDisk({ clock, ids: new SystemIds() } as never, files, data);
   await disk.create(VOLUME_KEY, marker);
+  const names = [VOLUME_KEY.name];
   const volumes = [disk.directoryOf(VOLUME_KEY)];
   const isolation = isIsolated ? { release, home: release, volumes, ...kind } : undefined;
   // A fake of the member's deploy agent, through which backups reach volumes and run commands.
@@ -137,13 +159,47 @@ export async function createMember(setup: Setup): Promise<Member> {
     host,
     restic: new Restic(host, access, signal),
     room: Infinity,
-    reads: 0,
+    pausesMs: [],
     shell: (script, directory = member.live) =>
       outputOf([...enterPool, "sh", "-ec", script], directory),
-    save(backup) {
-      member.reads = 0;
-      const job = { ...VOLUME_KEY, volume: marker, options: { path: "files", backup }, tags: TAGS };
-      return jobs().save(job as unknown as Job<"save-volume">);
+    async startProgram(command) {
+      const ready = Promise.withResolvers<void>();
+      const start = { command, cwd: member.live, env: { MUSTER_APP: VOLUME_KEY.app }, isolation };
+      const program = await startCommand(start, {
+        async bytes(stream, bytes) {
+          if (stream === "out") ready.resolve();
+          else await Deno.stderr.write(bytes);
+        },
+      });
+      await Promise.race([ready.promise, program.ended]);
+      return {
+        async [Symbol.asyncDispose]() {
+          program.end();
+          if ((await program.ended).code !== 0) throw new Error("The program has failed");
+        },
+      };
+    },
+    async addVolume(name) {
+      await disk.create({ ...VOLUME_KEY, name }, marker);
+      names.push(name);
+      volumes.push(disk.directoryOf({ ...VOLUME_KEY, name }));
+      return volumes.at(-1)!;
+    },
+    saveAll() {
+      member.pausesMs = [];
+      const setting = { host, member: accepting, signal };
+      return new MomentJob(setting, VOLUME_KEY.app, member.restic, () => {})
+        .save(names.map((name) => ({ name, volume: marker as never, tags: TAGS })));
+    },
+    async save(backup) {
+      if (backup === undefined) {
+        const outcome = (await member.saveAll())[0]!;
+        if ("error" in outcome) throw new Error(outcome.error);
+        return outcome;
+      }
+      const options = { path: "files", backup };
+      const job = { ...VOLUME_KEY, volume: marker, options, tags: TAGS };
+      return await jobs().save(job as unknown as Job<"save-volume">, backupCommandOf(options)!);
     },
     async fetch({ snapshot }, bytes) {
       const all = await member.restic.snapshots();

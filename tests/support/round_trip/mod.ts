@@ -1,10 +1,12 @@
 /**
  * A property test of volume backups: it backs up a random directory tree from `tree.py`, and
- * restores it. The result must equal the original, unless the backup has reported the difference.
+ * restores it. The backup must be one moment, and the result must equal the original.
  */
 import { fileURLToPath } from "node:url";
-import { assert, assertEquals, assertMatch } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
+import { CTIME_SETTLE_MS } from "../../../lib/hosting/backups/member/consistency/limits.ts";
 import { NEEDS_BUBBLEWRAP } from "../bubblewrap.ts";
+import { eventually } from "../eventually.ts";
 import { outputOf } from "../output_of.ts";
 import { createMember, installed, type Setup } from "./member.ts";
 
@@ -25,7 +27,13 @@ export async function describe(directory: string): Promise<Tree> {
   return JSON.parse(await outputOf([...TREE, "describe"], directory));
 }
 
-/** Starts a program that prints once it is ready, and runs until its input ends. */
+/** Waits until a backup leaves the files that exist by now to restic. */
+export async function untilSettled(): Promise<void> {
+  const settledAt = Math.floor(Date.now() / 1_000) * 1_000 + CTIME_SETTLE_MS;
+  await eventually("the files to settle", () => Date.now() >= settledAt);
+}
+
+/** Like `Member.startProgram`, for a process that no backup can pause. */
 export async function startWriter(
   [program = "", ...args]: string[],
   cwd: string,
@@ -49,16 +57,16 @@ export async function roundTrip(seed: number, setup: Setup): Promise<string> {
   const isBusy = seed % 2 === 1;
   await outputOf([...TREE, "build", String(seed)], member.live);
   await using writers = new AsyncDisposableStack();
-  if (isBusy) writers.use(await startWriter([...TREE, "churn", String(seed)], member.live));
+  // A sandbox cannot see the script's file.
+  const churn = ["python3", "-c", Deno.readTextFileSync(TREE[1]!), "churn", String(seed)];
+  if (isBusy) writers.use(await member.startProgram(churn));
+  // Otherwise all files are so new that they are staged.
+  if (seed % 4 < 2) await untilSettled();
   const before = await describe(member.live);
-  const saved = await member.save().catch((error: Error) => error);
+  const saved = await member.save();
   await writers.disposeAsync();
   assertSame(await describe(member.live), before, "The backup has changed");
-  if (saved instanceof Error) {
-    // The only acceptable failure is about the directory that the writer keeps renaming.
-    assertMatch(saved.message, /busy\/records/);
-    return `missed: ${saved.message}`;
-  }
+  assertEquals(saved.torn, undefined);
 
   const { note = "" } = saved;
   await member.fetch(saved);
@@ -68,11 +76,9 @@ export async function roundTrip(seed: number, setup: Setup): Promise<string> {
     guaranteedPart(before, before, note),
     "Not restored:",
   );
-  // An inconsistency in `busy` is acceptable only if the backup warned that files there changed.
-  const fault = isBusy ? await outputOf([...TREE, "verify"], member.restored) : "";
-  if (fault !== "") assertMatch(note, /busy\/.*changed/, fault);
-  if (!isBusy) assertEquals([member.reads, /changed/.test(note)], [1, false], note);
-  return `${member.reads} reads. ${note}`;
+  if (isBusy) await outputOf([...TREE, "verify"], member.restored);
+  else assertEquals(member.pausesMs, []);
+  return `Pauses in ms: [${member.pausesMs}]. ${note}`;
 }
 
 /**

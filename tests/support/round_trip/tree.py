@@ -155,11 +155,7 @@ def churn(rng):
 
 
 def verify():
-    """Fails on a damaged database or lost records.
-
-    A manifest that names a missing file is only printed: the test accepts that if the backup
-    warned of changing files.
-    """
+    """Fails unless the files are as `churn` had them at one moment."""
     os.chdir("busy")
     database = sqlite3.connect("db")
     assert database.execute("PRAGMA integrity_check").fetchone() == ("ok",)
@@ -167,8 +163,11 @@ def verify():
     found = {name for _, _, names in os.walk(".") for name in names if name.startswith("record")}
     assert len(found) == RECORDS, "records are lost"
     with open("store/manifest") as manifest:
-        if not os.path.exists(f"store/{manifest.read()}"):
-            print("the manifest names an absent segment")
+        step = int(manifest.read())
+    assert os.path.exists(f"store/{step}"), "the manifest names an absent segment"
+    assert len(os.listdir("store")) <= 4, "deleted segments are back"
+    (commits,) = database.execute("SELECT n FROM head").fetchone()
+    assert commits >= os.path.getsize("log") // 5 >= step + 1 >= commits - 1, "not one moment"
 
 
 def describe():

@@ -92,8 +92,8 @@ export interface ProcessFence extends VolumeWriters, Disposable {
 }
 
 /**
- * The processes that can write an application's volumes: those with its name in `Isolation.fence`
- * or `$MUSTER_APP`. Without a sandbox, that misses daemons and commands with a terminal.
+ * The processes that can write an application's volumes: see {@linkcode writerOf}. Without a
+ * sandbox, that misses daemons and commands with a terminal.
  */
 export interface VolumeWriters {
   /**
@@ -113,6 +113,13 @@ export interface VolumeWriters {
 
 /** Among `mappedInodes` if a process uses Linux's asynchronous I/O, of which inotify says nothing. */
 export const ASYNC_IO = "aio";
+
+/** The application whose volumes a process can write, if any. */
+export function writerOf(
+  { isolation, env }: Pick<ProgramStart, "isolation" | "env">,
+): string | undefined {
+  return isolation?.fence ?? (isolation?.volumes.length === 0 ? undefined : env?.["MUSTER_APP"]);
+}
 
 /** A pause of some {@linkcode VolumeWriters}. */
 export interface ProcessPause {

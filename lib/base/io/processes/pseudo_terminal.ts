@@ -3,11 +3,11 @@ import {
   type ProgramStart,
   shellQuoted,
   type TerminalWindow,
+  writerOf,
 } from "../../core/mod.ts";
 import { withoutSecrets } from "./environment.ts";
 import { programIn } from "./sandbox_processes.ts";
 import { behindShell } from "./sandbox_scripts.ts";
-import { writerOf } from "./writers.ts";
 
 /**
  * Runs `script` ($1) with a shell command ($2). `script` passes that to `$SHELL`, so the command's

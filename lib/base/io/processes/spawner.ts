@@ -1,4 +1,4 @@
-import type { Millis, ProgramStart, TerminalWindow } from "../../core/mod.ts";
+import { type Millis, type ProgramStart, type TerminalWindow, writerOf } from "../../core/mod.ts";
 import { DefaultSignals } from "./default_signals.ts";
 import { environmentOf } from "./environment.ts";
 import { type Fence, Fences } from "./fences.ts";
@@ -11,7 +11,6 @@ import { cannotRun } from "./may_run.ts";
 import { atMost } from "./output_pipe.ts";
 import { Priorities } from "./priorities.ts";
 import type { Sandbox } from "./sandbox.ts";
-import { writerOf } from "./writers.ts";
 
 /**
  * Milliseconds that a start or an exit waits for the on-disk record of process groups. A healthy

@@ -20,6 +20,7 @@ import {
   type UsageOfGroups,
   type VolumeWriters,
   WRITE_CHUNK_BYTES,
+  writerOf,
 } from "../../core/mod.ts";
 import { startCommand } from "./command_process.ts";
 import { environmentOf } from "./environment.ts";
@@ -40,7 +41,6 @@ import { takenPortNote } from "./taken_ports.ts";
 import { TopDownStop } from "./top_down_stop.ts";
 import { TreeMeter } from "./tree_meter.ts";
 import { windowsScriptNote } from "./windows_scripts.ts";
-import { writerOf } from "./writers.ts";
 
 /** Milliseconds within which even a busy machine has set up a sandbox. */
 const SANDBOX_SETUP_MS = 2_000;

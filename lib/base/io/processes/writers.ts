@@ -1,13 +1,6 @@
 /** Tracks the processes that can write an application's volumes, so that they can be paused. */
-import type { Millis, ProcessPause, ProgramStart, VolumeWriters } from "../../core/mod.ts";
+import type { Millis, ProcessPause, VolumeWriters } from "../../core/mod.ts";
 import type { Pause, SandboxGroup } from "./pause/mod.ts";
-
-/** The application whose volumes a process can write, if any. Without a sandbox it can write all. */
-export function writerOf(
-  { isolation, env }: Pick<ProgramStart, "isolation" | "env">,
-): string | undefined {
-  return isolation?.fence ?? (isolation?.volumes.length === 0 ? undefined : env?.["MUSTER_APP"]);
-}
 
 /** See `VolumeWriters`. */
 export class Writers implements VolumeWriters {

@@ -140,7 +140,10 @@ function missingFrom({ missed, isTrimmed }: RunView): string[] {
 }
 
 function stateOf(run: RunView): string {
-  const missing = missingFrom(run).join(", ");
+  const missing = missingFrom(run).map((part) => {
+    const torn = run.torn?.find((each) => each.part === part);
+    return torn ? `one moment of ${part} (${torn.reason})` : part;
+  }).join(", ");
   if (!run.isTrimmed) return missing ? `partial, without ${missing}` : "complete";
   return `only ${run.parts.join(", ") || "some parts"}${missing && `, without ${missing}`}`;
 }
@@ -151,7 +154,9 @@ function reportLines(report: TaskResults["run"]): string[] {
     ...leftOut.map(({ part, reason }) => `Left out ${part}: ${reason}`),
     ...notes.map((note) => `Note: ${note}`),
     ...pruneError ? [`Warning: old backups could not be deleted: ${pruneError}`] : [],
-    ...missed.map(({ part, reason }) => `Missed ${part}: ${reason}`),
+    ...missed.map(({ part, reason, isTorn }) =>
+      `Missed ${isTorn ? "one moment of " : ""}${part}: ${reason}`
+    ),
     state === "failed"
       ? `The backup failed: ${error}`
       : `The backup of ${timeText(startedAt)} is ${state} (${formatAge(endedAt - startedAt)})`,

@@ -167,12 +167,12 @@ function withoutEngine(name: string): NoBackup | undefined {
   const build = OTHER_BUILDS.find(({ images }) => images.test(name));
   if (build) return missedBackup("its image does not extend the official one", build.database);
   if (!OTHER_SERVERS.test(name)) return undefined;
-  return { reason: "backups read its files while they change, so a restored copy may be corrupt" };
+  return { reason: "backups pause it to copy its files, which takes long for a large database" };
 }
 
-/** The result for a database that gets no backup, and why. */
+/** The result for a database that gets no `backup`, and why. */
 export function missedBackup(cause: string, database?: NamedBackup["database"]): NoBackup {
-  return { reason: `backups will miss its database, because ${cause}`, database };
+  return { reason: `backups will pause it to copy its files, because ${cause}`, database };
 }
 
 function postgresDirectory({ environment, major }: Server): string {

@@ -136,7 +136,11 @@ function runList({ runs, skipped }) {
 }
 
 /** @param {RunView} run */
-function runState({ isTrimmed, parts, missed }) {
+function runState({ isTrimmed, parts, missed, torn }) {
   if (isTrimmed) return `Only ${parts.join(", ") || "some parts"}`;
-  return missed[0] ? [badge("partial"), ` without ${missed.join(", ")}`] : badge("complete");
+  const lacking = missed.map((part) => {
+    const reason = torn?.find((each) => each.part === part)?.reason;
+    return reason ? `one moment of ${part} (${reason})` : part;
+  });
+  return missed[0] ? [badge("partial"), ` without ${lacking.join(", ")}`] : badge("complete");
 }

@@ -1,9 +1,10 @@
 import { backupCommandOf } from "../../apps/config/mod.ts";
 import { type AppRecord, releaseOf, rolloutOf } from "../../apps/mod.ts";
 import { ClusterError, RESERVED_TAG_PREFIX } from "../../../base/core/mod.ts";
+import { tearOfOldMember } from "../../../base/previous_release/mod.ts";
 import { CLUSTER_OWNER, type ExportedSecret } from "../../secrets/mod.ts";
 import { CONCURRENT_COMMANDS } from "../limits.ts";
-import type { Saved } from "../jobs.ts";
+import type { JobResult, Saved } from "../jobs.ts";
 import type { BackedUpMember, Omission } from "../protocol/mod.ts";
 import {
   IMAGE_USERS_TAG,
@@ -16,6 +17,7 @@ import {
   type Run,
   TAG,
   tagsOf,
+  tornReference,
   volumePart,
 } from "../repository/mod.ts";
 import { type RecordedVolume, volumesOf } from "../status.ts";
@@ -39,6 +41,9 @@ const IN_POSTGRES: Omission = {
 /** The fields of a manifest that are known before the volumes are stored. */
 type Inventory = Omit<Manifest, "missed" | "notes">;
 
+/** For each of some parts, its snapshot or its error. */
+type Outcomes = JobResult<"save-moment">;
+
 /** Stores the parts of one run. Any but the state may fail, which makes the run partial. */
 export class RunContents {
   /** Whether it has missed a part of an application that had changed since the state was stored. */
@@ -48,7 +53,7 @@ export class RunContents {
   readonly #previous: Run | undefined;
   /** The snapshot of each part. */
   readonly #saved = new Map<string, string>();
-  /** For each part without a snapshot, the reason. */
+  /** For each part that has no snapshot or a torn one, the reason. */
   readonly #missed = new Map<string, string>();
   readonly #leftOut: Omission[] = [];
   /** How many volumes the last interim manifest has. */
@@ -76,11 +81,8 @@ export class RunContents {
     const members = await this.#members();
     const live = apps.filter(({ live }) => live !== null);
     for (const record of live) {
-      await this.#attempt(
-        record.name,
-        releasePart(record.name),
-        (part) => this.#saveRelease(part, record),
-      );
+      const part = releasePart(record.name);
+      await this.#attempt(record.name, [part], async () => [await this.#saveRelease(part, record)]);
     }
     for (const { name } of apps.filter(rolloutOf)) {
       this.#notes.push(`${name} was in a rollout: its volumes may be ahead of its live release`);
@@ -188,15 +190,15 @@ export class RunContents {
     };
     const byHolder = Map.groupBy(volumes, ({ volume }) => volume.holder?.id ?? "");
     await Promise.all([...byHolder.values()].map((own) => {
-      const queue = own.map((each) => ({
-        hasCommand: Boolean(backupCommandOf(each.options)),
-        save: (isConcurrent: boolean) =>
-          this.#attempt(
-            each.app,
-            partOf(each),
-            (part) => this.#saveVolume(part, each, isConcurrent),
-          ),
-      }));
+      const hasCommand = ({ options }: RecordedVolume) => Boolean(backupCommandOf(options));
+      // An application's volumes without a command are stored together.
+      const groups = Map.groupBy(own, (each) => hasCommand(each) ? partOf(each) : each.app);
+      const queue = [...groups.values()].map((group) => {
+        const [first] = group as [RecordedVolume];
+        const save = (isConcurrent: boolean) =>
+          this.#attempt(first.app, group.map(partOf), () => this.#saveGroup(group, isConcurrent));
+        return { hasCommand: hasCommand(first), save };
+      });
       return saveInTurn(clock, queue, CONCURRENT_COMMANDS, onSlow);
     }));
     await interim;
@@ -210,18 +212,16 @@ export class RunContents {
     await this.#saveManifest(inventory, { interim: 1 });
     this.#interimVolumes = stored.length;
     const backedUpAt = { ...dependencies.table.copy.record.backedUpAt };
-    for (const { volume } of stored) backedUpAt[volume.id] = this.#run.startedAt;
+    const whole = stored.filter((each) => !this.#missed.has(partOf(each)));
+    for (const { volume } of whole) backedUpAt[volume.id] = this.#run.startedAt;
     await write(dependencies, { backedUpAt });
   }
 
-  async #saveVolume(
-    part: string,
-    { app, name, volume, options }: RecordedVolume,
-    isConcurrent: boolean,
-  ): Promise<Saved> {
+  async #saveGroup(group: readonly RecordedVolume[], isConcurrent: boolean): Promise<Outcomes> {
     const { dependencies } = this.#session;
     const { driver } = await dependencies.apps.onMaster();
-    const { id, holder, movingTo } = volume;
+    const [{ app, options, volume: { holder } }] = group as [RecordedVolume];
+    const movingTo = group.find(({ volume }) => volume.movingTo)?.volume.movingTo;
     const host = holder && driver.roster.host(holder.id);
     if (movingTo) throw new Error(`it is being moved to ${movingTo.name}`);
     if (!host?.isPresent) throw new Error(`it is on ${holder?.name}, which is down or gone`);
@@ -232,21 +232,44 @@ export class RunContents {
       throw new Error("its project is being restored");
     }
     const release = record?.live?.release ?? 0;
-    const format = volume.hasImageUsers ? IMAGE_USERS_TAG : TAG;
-    const tags = this.#tags(part, { ...historyFields(volume), release }, format);
-    const job = { op: "save-volume", app, name, volume, options, tags, isConcurrent } as const;
-    dependencies.saving.set(id, wallTime(dependencies));
-    return await this.#session.ask(host, job, part).finally(() => dependencies.saving.delete(id));
+    const volumes = group.map(({ name, volume }) => {
+      const format = volume.hasImageUsers ? IMAGE_USERS_TAG : TAG;
+      const fields = { ...historyFields(volume), release };
+      return { name, volume, tags: this.#tags(volumePart(app, name), fields, format) };
+    });
+    using saving = new DisposableStack();
+    for (const { volume: { id } } of group) {
+      dependencies.saving.set(id, wallTime(dependencies));
+      saving.defer(() => dependencies.saving.delete(id));
+    }
+    const step = group.map(partOf).join(", ");
+    const hasCommand = Boolean(backupCommandOf(options));
+    const torn = hasCommand ? undefined : tearOfOldMember(dependencies.membership.record(host.id));
+    if (!hasCommand && !torn) {
+      const outcomes = await this.#session.ask(host, { op: "save-moment", app, volumes }, step);
+      return outcomes.map((each) =>
+        "error" in each ? { error: `on ${host.name}, ${each.error}` } : each
+      );
+    }
+    const outcomes: Outcomes = [];
+    for (const volume of volumes) {
+      const job = { op: "save-volume", app, ...volume, options, isConcurrent } as const;
+      outcomes.push({ ...await this.#session.ask(host, job, step), ...torn && { torn } });
+    }
+    return outcomes;
   }
 
   async #saveManifest(inventory: Inventory, more: { interim?: 1 } = {}): Promise<Manifest> {
     const { restic } = this.#session;
-    const missed = [...this.#missed].map(([part, reason]) => ({ part, reason }));
+    const missed = [...this.#missed].map(([part, reason]): Omission => (
+      { part, reason, ...this.#saved.has(part) && { isTorn: true } }
+    ));
     const manifest = { ...inventory, missed, notes: this.#notes };
     const tags = this.#tags("manifest", {
       started: this.#run.startedAt,
       has: [...this.#saved].map(([part, snapshot]) => partReference(part, snapshot)),
       missed: missed.map(({ part }) => part),
+      torn: missed.filter(({ isTorn }) => isTorn).map(tornReference),
       ...more,
     });
     const bytes = new TextEncoder().encode(JSON.stringify(manifest));
@@ -254,23 +277,29 @@ export class RunContents {
     return manifest;
   }
 
-  /** Stores a part of `app`, and records the outcome. Returns the error message if it failed. */
+  /** Stores parts of `app`, and records the outcomes. Returns the first one's error message. */
   async #attempt(
     app: string,
-    part: string,
-    save: (part: string) => Promise<Saved>,
+    parts: readonly string[],
+    save: () => Promise<Outcomes>,
   ): Promise<string | undefined> {
-    try {
-      const { snapshot, note } = await this.#session.whenUnlocked(() => save(part));
+    const outcomes = await this.#session.whenUnlocked(save)
+      .catch((error) => parts.map(() => ({ error: reasonOf(ClusterError.from(error)) })));
+    for (const [at, outcome] of outcomes.entries()) {
+      const part = parts[at] as string;
+      if ("error" in outcome) {
+        this.#miss(part, outcome.error);
+        const current = this.#session.dependencies.apps.records.get(app);
+        this.isOvertaken ||= layoutOf(current) !== layoutOf(this.#apps.get(app));
+        continue;
+      }
+      const { snapshot, note, torn } = outcome;
       this.#saved.set(part, snapshot);
-      this.#missed.delete(part);
+      if (torn === undefined) this.#missed.delete(part);
+      else this.#miss(part, torn);
       if (note !== undefined) this.#notes.push(reasonOf(`In ${part}, ${note}`));
-    } catch (error) {
-      this.#miss(part, ClusterError.from(error));
-      const current = this.#session.dependencies.apps.records.get(app);
-      this.isOvertaken ||= layoutOf(current) !== layoutOf(this.#apps.get(app));
     }
-    return this.#missed.get(part);
+    return this.#missed.get(parts[0] as string);
   }
 
   #miss(part: string, error: unknown): undefined {

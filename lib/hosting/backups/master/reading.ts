@@ -39,7 +39,12 @@ export async function listRuns(session: Session): Promise<TaskResults["list"]> {
   if (runs.length === 0 && skipped !== undefined) throw new ClusterError("FAILED", skipped);
   const list = { cluster, runs, ...skipped && { skipped } };
   if (JSON.stringify(runs).length <= LISTED_CHARACTERS) return list;
-  const short = runs.map((run) => ({ ...run, parts: [], missed: run.missed.slice(0, 1) }));
+  const short = runs.map((run) => ({
+    ...run,
+    parts: [],
+    missed: run.missed.slice(0, 1),
+    torn: [],
+  }));
   return { ...list, runs: short };
 }
 
@@ -60,13 +65,15 @@ export async function verifyRun(
   const view = runView(run);
   await readManifest(restic, run.manifest).catch(note("manifest"));
   let bytes = 0;
-  for (const [part, { id }] of run.parts) {
+  for (const [part, { id, bulk }] of run.parts) {
     const reader = new BackupReader();
     task.tell(part, bytes, view.bytes);
+    const dump = (id: string) =>
+      restic.dump(id, "/", ({ length }) => task.tell(part, bytes += length, view.bytes));
     await (part === "state"
       ? restic.dump(id, `/${STATE_FILE}`, lineReader((line) => reader.read(line)))
         .then(() => reader.finish())
-      : restic.dump(id, "/", ({ length }) => task.tell(part, bytes += length, view.bytes)))
+      : dump(id).then(() => bulk ? dump(bulk) : undefined))
       .catch(note(part));
   }
   if (isLatest(choice)) {

@@ -4,11 +4,13 @@ import { ClusterError, messageOf } from "../../../base/core/mod.ts";
 import { type BackupRequest, exactTime, type TaskResults } from "../protocol/mod.ts";
 import {
   archiveHistories,
+  holdsWhole,
   kindOf,
   type Run,
   runView,
   selectRun,
   taggedNumber,
+  tornWarnings,
   volumePart,
 } from "../repository/mod.ts";
 import { type RecordedVolume, volumesOf } from "../status.ts";
@@ -42,7 +44,12 @@ export async function planRestore(
   checkNoMoveSince(run, [...apps, ...servers], [...all.values()]);
   const needed = used.filter(({ leftOut }) => leftOut === undefined)
     .map(({ app, name }) => volumePart(app, name));
-  checkComplete(run, candidates, [...new Set([...needed, ...run.missed.filter(ownVolume)])]);
+  // An operator who names a backup gets its torn volumes too.
+  const parts = [...new Set([...needed, ...run.missed.filter(ownVolume)])];
+  if (!choice.id || !parts.every((part) => run.parts.has(part))) {
+    checkComplete(run, candidates, parts);
+  }
+  warnings.push(...parts.flatMap((part) => tornWarnings(run, part)));
   for (const { app, name, leftOut } of used) {
     const isKept = !run.parts.has(volumePart(app, name));
     if (isKept) warnings.push(`${app}/${name} stays as it is, because ${leftOut}`);
@@ -102,10 +109,9 @@ function checkNoMoveSince(run: Run, apps: readonly string[], records: readonly A
 }
 
 function checkComplete(run: Run, history: readonly Run[], needed: readonly string[]): void {
-  const missingIn = ({ parts }: Run) => needed.filter((part) => !parts.has(part));
-  const missing = missingIn(run).sort();
+  const missing = needed.filter((part) => !holdsWhole(run, part)).sort();
   if (missing.length === 0) return;
-  const complete = history.findLast((other) => missingIn(other).length === 0);
+  const complete = history.findLast((other) => needed.every((part) => holdsWhole(other, part)));
   const advice = complete
     ? `the latest with all volumes is --backup ${runView(complete).id}`
     : "none has all volumes, so restore them one by one";

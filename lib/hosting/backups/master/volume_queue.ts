@@ -5,7 +5,7 @@ import { SLOW_COMMAND_MS } from "../limits.ts";
 /** Matches the out-of-space errors of Muster, of a `backup` command and of restic. */
 const FULL_DISK = /disk lacks|disk is full|no space left/i;
 
-/** A volume that a backup is to store. */
+/** A volume that a backup is to store, or all those of an application that have no command. */
 export interface QueuedVolume {
   /** Whether the volume has a `backup` command, like `pg_dump`, whose output is stored. */
   readonly hasCommand: boolean;

@@ -1,7 +1,12 @@
 import type { Accepting } from "../../apps/agent/mod.ts";
+import { backupCommandOf } from "../../apps/config/mod.ts";
 import { discardRestored } from "../../apps/volumes/mod.ts";
 import { ClusterError, sleep } from "../../../base/core/mod.ts";
-import { BACKUP_JOBS_REVISION, hasUnverifiedTags } from "../../../base/previous_release/mod.ts";
+import {
+  BACKUP_JOBS_REVISION,
+  hasUnverifiedTags,
+  onlyIfWhole,
+} from "../../../base/previous_release/mod.ts";
 import type { ServedCall } from "../../../base/rpc/mod.ts";
 import { ChunkWriter } from "../../../base/streams/mod.ts";
 import { encodeProgress, type JobProgress } from "../job_progress.ts";
@@ -17,6 +22,7 @@ import {
 } from "../repository/mod.ts";
 import { ArchiveJob } from "./archive_job.ts";
 import type { Description, Job, LackingRelease, SavedArchive, SavedReleases } from "../jobs.ts";
+import { MomentJob } from "./moment_job.ts";
 import { ReplayJob } from "./replay_job.ts";
 import { VolumeJobs } from "./volume_jobs.ts";
 
@@ -93,6 +99,8 @@ export class MemberJobs {
       report({ phase: "transfer", bytes, totalBytes });
     const restic = new Restic(this.#host, access, signal);
     const volumes = () => new VolumeJobs(this.#host, access, this.#accepted(), signal, progress);
+    const moment = (app: string) =>
+      new MomentJob({ host: this.#host, member: this.#accepted(), signal }, app, restic, progress);
     switch (job.op) {
       case "discard-fetched":
         return await this.#discardFetched() ?? {};
@@ -110,8 +118,13 @@ export class MemberJobs {
         return await this.#saveRelease(job, restic, signal, progress);
       case "fetch-release":
         return await this.#fetchRelease(job, restic, progress) ?? {};
-      case "save-volume":
-        return await volumes().save(job);
+      case "save-moment":
+        return await moment(job.app).save(job.volumes);
+      case "save-volume": {
+        const command = backupCommandOf(job.options);
+        if (command) return await volumes().save(job, command);
+        return onlyIfWhole(await moment(job.app).save([job]));
+      }
       case "save-archive":
         return await this.#saveArchive(job, restic, signal);
       case "fetch-volume":
@@ -165,7 +178,7 @@ export class MemberJobs {
     const checked = hasUnverifiedTags(tags)
       ? []
       : tagsOf({ kept: held.map(({ id }) => id), checked: 1 });
-    const source = { directory, paths: ["objects"] };
+    const source = { directory, paths: ["objects"], maySkip: true };
     const snapshot = await restic.backUp(source, [...tags, ...checked], progress);
     for (const release of held) {
       if (!await files.holds(app, release)) throw new Error("a release was deleted meanwhile");

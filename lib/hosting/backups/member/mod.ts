@@ -4,8 +4,10 @@
  * | owns                                    | file                 |
  * |-----------------------------------------|----------------------|
  * | serving jobs, and the files of releases | `member_jobs.ts`     |
- * | backing up and fetching a volume        | `volume_jobs.ts`     |
- * | consistent copies of changing files     | `consistency/`       |
+ * | backing up volumes as of one moment     | `moment_job.ts`      |
+ * | `backup` commands, and downloads        | `volume_jobs.ts`     |
+ * | staging the files that change           | `consistency/`       |
+ * | running that program                    | `consistency_step.ts`|
  * | the pipelines of a `backup` command     | `pipefail.ts`        |
  * | what a backup says about differences    | `notes.ts`           |
  * | flushing and storing an archive         | `archive_job.ts`     |

@@ -1,6 +1,18 @@
 /** Tells the operator where a volume's backup may differ from the volume. */
-import type { ConsistencyReports } from "./consistency/mod.ts";
+import type { ConsistencyReports, Tear } from "./consistency/mod.ts";
 import type { Saved } from "../jobs.ts";
+
+const USE_COMMAND = 'give a large database a "backup" (docs/backups.md)';
+
+/** What went wrong with a file, and the remedy. */
+const TEARS: Readonly<Record<Tear["cause"], string>> = {
+  slow: `keeps changing, and a pause is too short to check all files and copy it: ${USE_COMMAND}`,
+  busy: "keeps changing, and its writer could not be paused: run that as a program of the " +
+    "application, on a member with --isolate",
+  room: `has changed, and the disk lacks room for a copy: free some space, or ${USE_COMMAND}`,
+  name: "appeared or moved during the backup, and its name is not UTF-8: rename it",
+  access: "cannot be read: change its owner or mode",
+};
 
 /** The result of a backup job: its snapshot, and the non-empty notes joined into one line. */
 export function savedWith(snapshot: string, notes: readonly (string | undefined)[]): Saved {
@@ -8,19 +20,15 @@ export function savedWith(snapshot: string, notes: readonly (string | undefined)
   return { snapshot, ...note && { note } };
 }
 
-/** The notes on files that got no consistent copy. */
-export function notesOf(
-  { damaged, undecodable }: ConsistencyReports["make"],
-): (string | undefined)[] {
-  return [
-    damaged && `${damaged} is not a valid SQLite database, and was copied as it is`,
-    undecodable && `paths and links that are not UTF-8, like ${undecodable}, are stored unchecked`,
-  ];
+/** The note on files that only restic can read. */
+export function undecodableNote(
+  { undecodable }: ConsistencyReports["prepare"],
+): string | undefined {
+  return undecodable &&
+    `paths and links that are not UTF-8, like ${undecodable}, are stored unchecked`;
 }
 
-/** The note on files that were still changing during restic's last attempt to read the volume. */
-export function changesNote({ count, examples }: ConsistencyReports["check"]): string | undefined {
-  if (count === 0) return undefined;
-  const more = count > examples.length ? ` and ${count - examples.length} more` : "";
-  return `${examples.join(", ")}${more} changed during the backup, and may be torn or absent`;
+/** Why an application's volumes are not one moment. `file` is `VOLUME/PATH`. */
+export function tearReason(file: string, cause: Tear["cause"]): string {
+  return `${file} ${TEARS[cause]}`;
 }

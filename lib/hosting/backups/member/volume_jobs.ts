@@ -1,6 +1,6 @@
 import { posix } from "node:path";
 import { type Accepting, runHook } from "../../apps/agent/mod.ts";
-import { backupCommandOf } from "../../apps/config/mod.ts";
+import type { backupCommandOf } from "../../apps/config/mod.ts";
 import {
   diskUsage,
   isCopyOf,
@@ -11,29 +11,24 @@ import {
   type ToolSetting,
   type VolumeDisk,
 } from "../../apps/volumes/mod.ts";
-import { formatAge, type ImageUser, messageOf } from "../../../base/core/mod.ts";
+import { type ImageUser, messageOf } from "../../../base/core/mod.ts";
 import { sizeToRestore } from "../../../base/migrations/backups/mod.ts";
-import { ownExecutable } from "../../web/mod.ts";
-import { CONSISTENCY_MS, VOLUME_READS } from "../limits.ts";
 import type { RepositoryAccess } from "../protocol/mod.ts";
 import {
-  lineReader,
   type OnProgress,
   readSmallFile,
   Restic,
   type ResticHost,
   spanText,
+  taggedNumber,
 } from "../repository/mod.ts";
 import { BASE_FILE, parseBaseReport } from "./archive_reports.ts";
-import { CONSISTENCY_SOURCE, type ConsistencyReports } from "./consistency/mod.ts";
+import { runConsistencyStep, type StepSetting } from "./consistency_step.ts";
 import type { Job, Saved } from "../jobs.ts";
-import { changesNote, notesOf, savedWith } from "./notes.ts";
+import { savedWith, undecodableNote } from "./notes.ts";
 import { NO_PIPEFAIL, withPipefail } from "./pipefail.ts";
 import { noSpaceMessage, type RoomGuard, withRoom } from "./room.ts";
 
-/** How a compiled binary is told to run `consistency/`. `main.ts` repeats it. */
-const CONSISTENCY_ARGUMENT = "internal-backup-copies";
-const DENO_FLAGS = ["--quiet", "--no-config", "--no-lock", "--no-npm", "--allow-all", "--ext=js"];
 /** Gives all files to root. It skips those that root owns, since any `chown` clears setuid. */
 const CHOWN_TO_ROOT = "find . ( ! -user 0 -o ! -group 0 ) -exec chown -h 0:0 {} +".split(" ");
 /** The start of a line of a `backup` command's output that becomes a note of the run. */
@@ -41,14 +36,7 @@ const WARNING_PREFIX = "muster: warning: ";
 
 type BackupCommand = NonNullable<ReturnType<typeof backupCommandOf>>;
 
-/** One read of a volume by restic. */
-interface Read {
-  readonly snapshot: string;
-  readonly prepared: ConsistencyReports["make"];
-  readonly changes: ConsistencyReports["check"];
-}
-
-/** One backup or download of a volume. With `--isolate`, only sandboxes read one in use. */
+/** One backup of a volume by its `backup` command, or one download. */
 export class VolumeJobs {
   readonly #host: ResticHost;
   readonly #member: Accepting;
@@ -77,13 +65,12 @@ export class VolumeJobs {
     this.#progress = progress;
   }
 
-  /** Stores the volume as `data`, with `copies` beside it. */
-  async save(job: Job<"save-volume">): Promise<Saved> {
+  /** Stores the command's output as `data`, with `copies` beside it. */
+  async save(job: Job<"save-volume">, command: BackupCommand): Promise<Saved> {
     const isCurrent = async () => isCopyOf(job.volume, (await this.#disk.find(job))?.marker);
     if (!await isCurrent()) throw new Error("it is missing: see muster volume list");
     await this.#usePoolFor(job.volume);
-    const command = backupCommandOf(job.options);
-    const saved = await (command ? this.#saveOutput(job, command) : this.#saveFiles(job));
+    const saved = await this.#saveOutput(job, command);
     if (await isCurrent()) return saved;
     throw new Error("it was moved or deleted meanwhile");
   }
@@ -101,15 +88,18 @@ export class VolumeJobs {
   /** Fetches a snapshot into a scratch directory, and returns the path of the volume's files. */
   async fetchFiles(snapshot: string, bytes: number, directory: string): Promise<string> {
     const { files } = this.#disk;
+    const data = `${directory}/data`;
     await this.#download(snapshot, bytes, directory);
+    if (files.info(data) === undefined) await this.#downloadBulk(snapshot, directory);
     if (!this.#hasImageUsers && this.#member.isolates && files.info(directory)?.owner === 0) {
       // Root restores the old owners, whose files it could not use in a sandbox.
       const start = { command: CHOWN_TO_ROOT, cwd: directory };
       const code = await runTool(this.#host.processes, start, this.#signal, {});
       if (code !== 0) throw new Error(`chown exited with status ${code}`);
     }
-    if (files.info(`${directory}/copies`)) await this.#runConsistencyStep(directory, "merge");
-    const data = `${directory}/data`;
+    if (files.info(`${directory}/copies`)) {
+      await runConsistencyStep(this.#stepIn(directory), "merge");
+    }
     if (files.info(data)?.kind !== "directory") throw new Error("the backup has no files of it");
     return data;
   }
@@ -136,65 +126,13 @@ export class VolumeJobs {
     await withRoom(this.#guard, directory, Math.min(bytes, withHoles), restore);
   }
 
-  /** Has restic read the volume. If files change meanwhile, it copies them first and retries. */
-  async #saveFiles(job: Job<"save-volume">): Promise<Saved> {
-    const since = String(Math.floor(this.#host.clock.wallTime()));
-    const busy = new Set<string>();
-    for (let attempt = 1;; attempt++) {
-      const isLast = attempt === VOLUME_READS;
-      const { snapshot, prepared, changes } = await this.#readFiles(job, since, [...busy], isLast);
-      for (const directory of changes.busy) busy.add(directory);
-      if (!isLast && (changes.busy.length > 0 || changes.loss)) continue;
-      if (changes.loss) throw new Error(changes.loss);
-      return savedWith(snapshot, [changesNote(changes), ...notesOf(prepared)]);
-    }
-  }
-
-  async #readFiles(
-    job: Job<"save-volume">,
-    since: string,
-    busy: readonly string[],
-    isLast: boolean,
-  ): Promise<Read> {
-    const { files } = this.#disk;
-    await using copies = await this.#disk.scratch(job);
-    const home = posix.dirname(copies.path);
-    const work = `${copies.path}/work`;
-    await files.createDirectory(work, 0o700);
-    await files.writeAt(`${work}/busy.json`, 0, utf8(JSON.stringify(busy)), false);
-    const prepared = await this.#runConsistencyStep(
-      home,
-      "make",
-      String(files.room(home) ?? Infinity),
-      since,
-    );
-    const snapshot = await this.#restic.backUp(
-      { ...this.#setting(home), paths: ["data", "copies"], excludeFile: "copies/exclude" },
-      [...job.tags, `bytes=${prepared.bytes}`],
-      this.#progress,
-    );
-    let changes = await this.#runConsistencyStep(home, "check", since);
-    if (changes.needsListing && (isLast || changes.busy.length === 0)) {
-      await this.#writeListing(snapshot, `${work}/stored`);
-      changes = await this.#runConsistencyStep(home, "check", since);
-    }
-    return { snapshot, prepared, changes };
-  }
-
-  /** restic skips files that vanish, so only the snapshot itself tells what it holds. */
-  async #writeListing(snapshot: string, file: string): Promise<void> {
-    const rows: string[] = [];
-    const parse = lineReader((line) => {
-      const { path, size = 0, mtime } = line.startsWith("{") ? JSON.parse(line) : {};
-      if (path) rows.push(`${JSON.stringify([path, size, Date.parse(String(mtime))])}\n`);
-    });
-    let position = 0;
-    await this.#restic.list(snapshot, async (output) => {
-      parse(output);
-      const bytes = utf8(rows.splice(0).join(""));
-      await this.#disk.files.writeAt(file, position, bytes, false);
-      position += bytes.length;
-    });
+  /** Fetches what an overlay belongs to. */
+  async #downloadBulk(overlay: string, directory: string): Promise<void> {
+    const all = await this.#restic.snapshots();
+    const { bulk } = all.find(({ id }) => id.startsWith(overlay)) ?? {};
+    const snapshot = all.find(({ id }) => id === bulk);
+    if (snapshot === undefined) throw new Error("the backup has no files of it");
+    await this.#download(snapshot.id, taggedNumber(snapshot, "bytes"), directory);
   }
 
   async #saveOutput(job: Job<"save-volume">, command: BackupCommand): Promise<Saved> {
@@ -210,7 +148,7 @@ export class VolumeJobs {
     const warning = await withRoom(this.#guard, output, needed, run);
     const baseTags = job.options.archive ? await this.#takeBaseTags(output) : [];
     const setting = this.#setting(scratch.path);
-    const prepared = await this.#runConsistencyStep(scratch.path, "measure");
+    const prepared = await runConsistencyStep(this.#stepIn(scratch.path), "measure");
     if (prepared.isEmpty || files.info(output)?.kind !== "directory") {
       throw new Error("its backup command wrote nothing into $MUSTER_BACKUP_DIR");
     }
@@ -219,7 +157,7 @@ export class VolumeJobs {
       [...job.tags, ...baseTags, `bytes=${prepared.bytes}`],
       this.#progress,
     );
-    return savedWith(snapshot, [warning, ...notesOf(prepared)]);
+    return savedWith(snapshot, [warning, undecodableNote(prepared)]);
   }
 
   /** Turns the file that makes a backup a base into tags, and deletes it. */
@@ -290,42 +228,14 @@ export class VolumeJobs {
     if (code !== 0) throw new Error(`chown exited with status ${code}`);
   }
 
-  async #runConsistencyStep<Mode extends keyof ConsistencyReports>(
-    cwd: string,
-    mode: Mode,
-    ...args: string[]
-  ): Promise<ConsistencyReports[Mode]> {
-    const { clock, processes } = this.#host;
-    const { isolates } = this.#member;
-    const from = ownExecutable("the backup of a volume");
-    const to = isolates ? "/run/muster" : from;
-    const how = Deno.build.standalone ? [CONSISTENCY_ARGUMENT] : ["run", ...DENO_FLAGS, "-"];
-    const mounts = [{ from, to, isReadOnly: true }];
-    // Deno caches the script's modules under new names each time, so a lasting cache would grow.
-    await using cache = isolates ? undefined : await this.#disk.scratch();
-    const start = {
-      command: [to, ...how, mode, ...args],
-      cwd,
-      env: {
-        DENO_DIR: cache?.path ?? "/tmp",
-        DENO_NO_UPDATE_CHECK: "1",
-        ...isolates && { PATH: "/usr/bin:/bin" },
-      },
-      isolation: isolates
-        ? { release: cwd, home: cwd, volumes: [], mounts, hasImageUsers: this.#hasImageUsers }
-        : undefined,
+  #stepIn(directory: string): StepSetting {
+    return {
+      host: this.#host,
+      member: this.#member,
+      signal: this.#signal,
+      directories: [directory],
+      hasImageUsers: this.#hasImageUsers,
     };
-    const late = new Error(`its databases were not copied within ${formatAge(CONSISTENCY_MS)}`);
-    const limit = clock.setTimer(CONSISTENCY_MS, () => this.#failed.abort(late));
-    let printed = "";
-    let said = "";
-    const code = await runTool(processes, start, this.#signal, {
-      input: [utf8(CONSISTENCY_SOURCE)],
-      output: lineReader((line) => printed = line),
-      errors: lineReader((line) => said ||= line),
-    }).finally(() => limit.cancel());
-    if (code === 0) return JSON.parse(printed);
-    throw new Error(said || `the copy of its databases ended with status ${code}`);
   }
 
   #setting(directory: string): ToolSetting {
@@ -338,8 +248,4 @@ export class VolumeJobs {
       signal: this.#signal,
     };
   }
-}
-
-function utf8(text: string): Uint8Array {
-  return new TextEncoder().encode(text);
 }

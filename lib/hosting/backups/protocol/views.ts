@@ -16,6 +16,8 @@ export interface Omission {
   readonly part: string;
   /** Why. */
   readonly reason: string;
+  /** Set for a volume that can be restored, but is not one moment. */
+  readonly isTorn?: true;
 }
 
 /** Something about backups that needs attention. */
@@ -74,6 +76,8 @@ export interface RunView {
   readonly parts: readonly string[];
   /** The parts that it should hold, and does not. */
   readonly missed: readonly string[];
+  /** The volumes among those that it does hold, but not as one moment. Absent if there are none. */
+  readonly torn?: readonly Omission[];
   /** The size of its volumes and releases, before compression and deduplication. */
   readonly bytes: number;
 }

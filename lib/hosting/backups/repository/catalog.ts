@@ -5,7 +5,12 @@
  *     every snapshot   muster-1  cluster=ID  run=NUMBER  part=PART
  *     release:APP      bytes=SIZE  files=HASH  kept=HASH…  checked=1, by which later runs reuse it
  *     volume:APP/NAME  bytes=SIZE  volume=ID  epoch=EPOCH  restored=UNIX_MS  release=NUMBER
- *     manifest         started=UNIX_MS  has=PART@SNAPSHOT…  missed=PART…  [interim=1 | trimmed=1]
+ *                      [bulk=SNAPSHOT]
+ *     manifest         started=UNIX_MS  has=PART@SNAPSHOT…  missed=PART…  torn=PART@REASON…
+ *                      [interim=1 | trimmed=1]
+ *
+ * A volume's snapshot with `bulk` is only an overlay for that other one. Version 0.8.0 finds no
+ * files in it, and so refuses it. A *torn* volume is not one moment. It is stored, yet also missed.
  *
  * A volume whose files have their own owners has the tag `muster-users-1` instead of `muster-1`.
  *
@@ -13,12 +18,16 @@
  */
 import { isJsonObject } from "../../../base/core/mod.ts";
 import { upgradeSnapshotTags } from "../../../base/migrations/backups/mod.ts";
-import type { RunView } from "../protocol/mod.ts";
+import type { Omission, RunView } from "../protocol/mod.ts";
 
 /** Marks the snapshots of this format. Any others in the repository are ignored. */
 export const TAG = "muster-1";
 /** Replaces it if only the user pool can restore the owners. */
 export const IMAGE_USERS_TAG = "muster-users-1";
+/** Replaces either on a bulk. No manifest names that, so 0.8.0 would delete it if it saw it. */
+export const BULK_TAG = "muster-bulk-1";
+/** The tags of which each snapshot of a run has one. */
+export const FORMAT_TAGS: readonly string[] = [TAG, IMAGE_USERS_TAG, BULK_TAG];
 /** The latest time that a manifest can have, which is still a valid date. */
 const LATEST_TIME = 2 ** 48;
 
@@ -34,6 +43,8 @@ export interface Snapshot {
   readonly part: string;
   /** All its tags. */
   readonly tags: readonly string[];
+  /** For an overlay, the id of its bulk, if that exists. */
+  readonly bulk?: string;
 }
 
 /** A run that has a manifest. */
@@ -46,6 +57,8 @@ export interface Run extends Pick<RunView, "cluster" | "number" | "startedAt" | 
   readonly isInterim: boolean;
   /** Its snapshots that exist, by part. The others count as missed. */
   readonly parts: ReadonlyMap<string, Snapshot>;
+  /** Those parts that are not one moment. They count as missed too. */
+  readonly torn: readonly Omission[];
 }
 
 /** A cluster that another was restored from. */
@@ -106,20 +119,40 @@ export function partReference(part: string, snapshot: string): string {
   return `${part}@${snapshot.slice(0, 16)}`;
 }
 
+/** The value of a manifest's `torn` tag. restic would split it at a comma. */
+export function tornReference({ part, reason }: Omission): string {
+  return `${part}@${encodeURIComponent(reason.toWellFormed())}`;
+}
+
+/** The tags of a volume's bulk, given those of its overlay. */
+export function bulkTags(tags: readonly string[]): string[] {
+  return tags.map((tag) => FORMAT_TAGS.includes(tag) ? BULK_TAG : tag);
+}
+
 /** Reads the output of `restic snapshots --json`. */
 export function parseSnapshots(listed: unknown): Snapshot[] {
-  return (Array.isArray(listed) ? listed : []).filter(isJsonObject).flatMap((each) => {
+  const all = (Array.isArray(listed) ? listed : []).filter(isJsonObject).flatMap((each) => {
     const { id, tags: given } = each;
     const tags = upgradeSnapshotTags(Array.isArray(given) ? given.map(String) : []);
     const [cluster] = tagged({ tags }, "cluster");
     const [part] = tagged({ tags }, "part");
     const run = taggedNumber({ tags }, "run");
     const isOurs = typeof id === "string" && /^[0-9a-f]{64}$/.test(id) &&
-      (tags.includes(TAG) || tags.includes(IMAGE_USERS_TAG));
+      FORMAT_TAGS.some((tag) => tags.includes(tag));
     if (!isOurs || !cluster || !part || run === 0) return [];
     // `restic tag` and `restic copy` give a snapshot another id.
     return { id, cluster, run, part, tags: [...tags, `original=${each["original"] ?? id}`] };
   });
+  const bulks = Map.groupBy(all.filter(({ tags }) => tags.includes(BULK_TAG)), ({ run }) => run);
+  return all.map((snapshot) => {
+    const [prefix] = tagged(snapshot, "bulk");
+    const bulk = prefix && bulks.get(snapshot.run)?.find((each) => hasId(each, prefix));
+    return bulk ? { ...snapshot, bulk: bulk.id } : snapshot;
+  });
+}
+
+function hasId({ id, tags }: Snapshot, prefix: string): boolean {
+  return id.startsWith(prefix) || String(tags.at(-1)).startsWith(`original=${prefix}`);
 }
 
 /** All runs. Those of one cluster are in the order of their numbers, whatever its clocks said. */
@@ -130,17 +163,17 @@ export function runsOf(snapshots: readonly Snapshot[]): Run[] {
     const parts = new Map<string, Snapshot>();
     const missed = tagged(manifest, "missed");
     for (const [part = "", prefix] of tagged(manifest, "has").map((each) => each.split("@"))) {
-      const found = prefix &&
-        byPart.get(`${cluster} ${part}`)?.find((each) =>
-          each.id.startsWith(prefix) || each.tags.at(-1)?.startsWith(`original=${prefix}`)
-        );
-      if (found) parts.set(part, found);
-      else missed.push(part);
+      const found = prefix && byPart.get(`${cluster} ${part}`)?.find((each) => hasId(each, prefix));
+      if (found && (found.bulk || tagged(found, "bulk").length === 0)) parts.set(part, found);
+      else if (!missed.includes(part)) missed.push(part);
     }
+    const torn = tagged(manifest, "torn").map((each) => each.split("@"))
+      .map(([part = "", reason = ""]) => ({ part, reason: decodeURIComponent(reason) }))
+      .filter(({ part }) => parts.has(part));
     const startedAt = Math.min(taggedNumber(manifest, "started"), LATEST_TIME);
     const isTrimmed = taggedNumber(manifest, "trimmed") === 1;
     const isInterim = taggedNumber(manifest, "interim") === 1;
-    return { cluster, number, startedAt, manifest: id, isTrimmed, isInterim, parts, missed };
+    return { cluster, number, startedAt, manifest: id, isTrimmed, isInterim, parts, missed, torn };
   }).sort((a, b) => a.number - b.number);
 }
 
@@ -164,12 +197,21 @@ export function historyOf(runs: readonly Run[], lineage: readonly Ancestor[]): R
   );
 }
 
-/** The last of these runs that holds a volume. One of another id had only the same name. */
+/** Whether a run holds a part, and that is not torn. */
+export function holdsWhole({ parts, torn }: Run, part: string): boolean {
+  return parts.has(part) && !torn.some((each) => each.part === part);
+}
+
+/**
+ * The last of these runs that holds a volume, and a torn one only if there is no other. A volume of
+ * another id had only the same name.
+ */
 export function lastCopy(runs: readonly Run[], part: string, id?: string): Run | undefined {
-  return runs.findLast(({ parts }) => {
+  const holding = runs.filter(({ parts }) => {
     const snapshot = parts.get(part);
     return snapshot !== undefined && (id === undefined || tagged(snapshot, "volume")[0] === id);
   });
+  return holding.findLast((run) => holdsWhole(run, part)) ?? holding.at(-1);
 }
 
 /** The id that operators see for a run. It uses the end of the cluster's id, which is random. */
@@ -179,7 +221,7 @@ export function runId({ cluster, number }: Run): string {
 
 /** What operators see of a run. */
 export function runView(run: Run): RunView {
-  const { cluster, number, startedAt, parts, missed, isTrimmed } = run;
+  const { cluster, number, startedAt, parts, missed, torn, isTrimmed } = run;
   const bytes = parts.values().reduce((sum, each) => sum + taggedNumber(each, "bytes"), 0);
   const view = {
     id: runId(run),
@@ -188,6 +230,7 @@ export function runView(run: Run): RunView {
     startedAt,
     parts: [...parts.keys()],
     missed,
+    ...torn.length > 0 && { torn },
     bytes,
   };
   return isTrimmed ? { ...view, isTrimmed } : view;

@@ -12,13 +12,13 @@ export const STATE_FILE = "state.backup";
 /** The file in its `manifest`. */
 export const MANIFEST_FILE = "manifest.json";
 /** The `format` that is written, and the highest that can be read. */
-export const MANIFEST_FORMAT = 3;
+export const MANIFEST_FORMAT = 4;
 /** The file in a restored data directory that holds a {@linkcode RecoveryOrder}. */
 export const RECOVERY_FILE = "muster.recovery";
 
 /** What a run holds besides the state and files. Only restic's key protects its secrets. */
 export interface Manifest extends Pick<RunReport, "missed" | "leftOut" | "notes"> {
-  /** The version of this format. Each has only added to the one before. */
+  /** The version of this format. Each has only added to the one before: 4 has overlays. */
   readonly format: number;
   /** The clusters before this one, oldest first. */
   readonly ancestors: readonly Ancestor[];

@@ -6,7 +6,6 @@
  * | restic's commands, and their time limits      | `restic.ts`        |
  * | its credentials and its sandbox               | `launch.ts`        |
  * | reading its output                            | `output.ts`        |
- * | the files that it has skipped                 | `skipped_files.ts` |
  * | the tags that make runs of snapshots          | `catalog.ts`       |
  * | the last snapshot of a run                    | `manifest.ts`      |
  * | which snapshots are deleted                   | `retention.ts`     |

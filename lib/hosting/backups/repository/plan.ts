@@ -13,13 +13,14 @@ import {
   volumePart,
 } from "./catalog.ts";
 import type { Manifest, RecoveryOrder } from "./manifest.ts";
+import { tornWarnings } from "./selection.ts";
 
 /** The snapshots that a restored cluster fetches. What its run missed comes from an earlier one. */
 interface RecoverySources {
   /** The applications whose live release is in the repository. */
   readonly releases: (Manifest["releases"][number] & { snapshot: Snapshot })[];
   /** The volumes that are. */
-  readonly volumes: (Manifest["volumes"][number] & { snapshot: Snapshot; backedUpAt: number })[];
+  readonly volumes: (Manifest["volumes"][number] & { snapshot: Snapshot; from: Run })[];
 }
 
 /** Finds the files of a run's applications. */
@@ -35,7 +36,7 @@ function sourcesOf(runs: readonly Run[], run: Run, manifest: Manifest): Recovery
       const part = volumePart(volume.app, volume.name);
       const found = lastCopy(history, part, volume.id);
       const snapshot = found?.parts.get(part);
-      return found && snapshot ? { ...volume, snapshot, backedUpAt: found.startedAt } : [];
+      return found && snapshot ? { ...volume, snapshot, from: found } : [];
     }),
   };
 }
@@ -83,7 +84,7 @@ export function restorePlan(
   const { releases, volumes } = sourcesOf(runs, run, manifest);
   const fallbackOf = (part: string) => {
     const volume = volumes.find(({ snapshot }) => snapshot.part === part);
-    if (volume) return `Its copy of ${isoTime(volume.backedUpAt)} is used`;
+    if (volume) return `Its copy of ${isoTime(volume.from.startedAt)} is used`;
     const isFound = releases.some(({ snapshot }) => snapshot.part === part);
     return isFound ? "An earlier backup has the same files" : "It is not restored";
   };
@@ -93,15 +94,19 @@ export function restorePlan(
   return {
     run: runView(run),
     members,
-    volumes: volumes.map(({ app, name, holder, backedUpAt }) => (
+    volumes: volumes.map(({ app, name, holder, from: { startedAt: backedUpAt } }) => (
       { app, name, member: mapping.get(holder.name) ?? holder.name, backedUpAt }
     )),
     ...archived.length > 0 && { archived: archived.map(({ app }) => app) },
     warnings: [
       ...skipped ? [`There may be a later backup: ${skipped}`] : [],
       ...run.missed.map((part) =>
-        `This backup is partial, and lacks ${part}: ${reasonOf(part)}. ${fallbackOf(part)}`
+        `This backup is partial, and lacks ${
+          run.parts.has(part) ? "one moment of " : ""
+        }${part}: ` +
+        `${reasonOf(part)}. ${fallbackOf(part)}`
       ),
+      ...volumes.flatMap(({ from, snapshot }) => tornWarnings(from, snapshot.part)),
       ...volumes.flatMap(({ app, name, snapshot }) => {
         const own = taggedNumber(snapshot, "release");
         const live = manifest.releases.find((each) => each.app === app)?.release ?? own;

@@ -19,7 +19,7 @@ import {
 } from "../limits.ts";
 import type { RepositoryAccess } from "../protocol/mod.ts";
 import { ARCHIVE_TAG, type Listing, parseArchives } from "./archive_catalog.ts";
-import { IMAGE_USERS_TAG, parseSnapshots, type Snapshot, TAG } from "./catalog.ts";
+import { FORMAT_TAGS, parseSnapshots, type Snapshot } from "./catalog.ts";
 import {
   findRestic,
   keysDirectory,
@@ -30,12 +30,13 @@ import {
   type Workplace,
 } from "./launch.ts";
 import { lineReader, messageIn, reasonOf } from "./output.ts";
-import { SkippedFiles } from "./skipped_files.ts";
 
 export type { Workplace };
 
 /** restic's exit code if it has saved a snapshot without some files. */
 const INCOMPLETE = 3;
+/** ENOENT in an error about a file, as a number or as text. */
+const DELETED = /"Err":2}|no such file or directory"}/;
 const ERROR_LINES = 5;
 const SKIPPED_SNAPSHOT = /^(?:could not load snapshot |Ignoring ")([0-9a-f]{8})/;
 /** A download that does not fit into the cache. restic would retry each file for minutes. */
@@ -76,6 +77,8 @@ export interface BackupSource extends Workplace {
   readonly paths: readonly string[];
   /** A file of patterns to skip. */
   readonly excludeFile?: string;
+  /** Whether files may vanish or be unreadable, because the caller checks those that it needs. */
+  readonly maySkip?: boolean;
   /** Whether a file counts as unchanged despite a new ctime, as after a new hard link. */
   readonly ignoresChangeTime?: boolean;
 }
@@ -139,7 +142,7 @@ export class Restic {
 
   /** The snapshots of all clusters. restic leaves out any that it cannot read, and succeeds. */
   async listing(onSkipped?: (problem: string) => void): Promise<Listing> {
-    const tags = [TAG, IMAGE_USERS_TAG, ARCHIVE_TAG].flatMap((tag) => ["--tag", tag]);
+    const tags = [...FORMAT_TAGS, ARCHIVE_TAG].flatMap((tag) => ["--tag", tag]);
     const args = ["snapshots", "--json", "--no-lock", ...tags];
     const errorLine = (line: string) => {
       const [, id] = SKIPPED_SNAPSHOT.exec(line) ?? [];
@@ -162,10 +165,10 @@ export class Restic {
     return await this.#save([name], tags, { place: { directory: scratch.path } });
   }
 
-  /** Stores directories. It fails unless it has read every file that was not deleted meanwhile. */
+  /** Stores directories. Without `maySkip`, it fails unless it has read every file. */
   async backUp(source: BackupSource, tags: string[], progress: OnProgress): Promise<string> {
     const { paths, excludeFile } = source;
-    const skipped = new SkippedFiles(this.#host, source);
+    let unread: JsonObject | undefined;
     const args = [...excludeFile ? ["--exclude-file", excludeFile] : [], ...paths];
     if (source.ignoresChangeTime) args.unshift("--ignore-ctime");
     const id = await this.#save(args, tags, {
@@ -173,10 +176,12 @@ export class Restic {
       message: (message) => {
         const { message_type: type, during, bytes_done: bytes = 0, total_bytes: all = 0 } = message;
         if (type === "status") progress(Number(bytes), Number(all));
-        if (type === "error" && during !== "scan") skipped.add(message);
+        // No caller can check a path that is not UTF-8, so that must have been deleted.
+        const isExcused = source.maySkip &&
+          (!String(message["item"]).includes("\ufffd") || DELETED.test(JSON.stringify(message)));
+        if (type === "error" && during !== "scan" && !isExcused) unread ??= message;
       },
     });
-    const unread = await skipped.findUnread(this.#signal);
     if (unread === undefined) return id;
     const details = { snapshot: id };
     throw new ClusterError("FAILED", `restic cannot read ${fileError(unread)}`, { details });

@@ -1,6 +1,16 @@
 import { KEPT_GENERATIONS } from "../limits.ts";
 import type { Retention } from "../protocol/mod.ts";
-import { partReference, type Run, runsOf, type Snapshot, TAG, tagged, tagsOf } from "./catalog.ts";
+import {
+  holdsWhole,
+  partReference,
+  type Run,
+  runsOf,
+  type Snapshot,
+  TAG,
+  tagged,
+  tagsOf,
+  tornReference,
+} from "./catalog.ts";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -54,6 +64,7 @@ export function planExpiry(
     if (stored === undefined) manifests.push(tags);
     else needed.add(stored.id);
   }
+  for (const { id, bulk } of own) if (bulk && needed.has(id)) needed.add(bulk);
   // The latest run's interim manifests expire at once, since its last one replaces them.
   const hasEnded = ({ run, part }: Snapshot) =>
     run < latest || (run === latest && part === "manifest");
@@ -82,10 +93,15 @@ function keptRuns(
 }
 
 /** The tags of the manifest for an expired run, which is partial: only `parts` are kept. */
-function trimmedTags({ cluster, number, startedAt }: Run, parts: readonly Snapshot[]): string[] {
+function trimmedTags(
+  { cluster, number, startedAt, torn }: Run,
+  parts: readonly Snapshot[],
+): string[] {
   const has = parts.map(({ part, id }) => partReference(part, id));
   const fields = { cluster, run: number, part: "manifest", started: startedAt, has };
-  return [TAG, ...tagsOf({ ...fields, missed: "state", trimmed: 1 })];
+  const kept = torn.filter((each) => parts.some(({ part }) => part === each.part));
+  const missed = ["state", ...kept.map(({ part }) => part)];
+  return [TAG, ...tagsOf({ ...fields, missed, torn: kept.map(tornReference), trimmed: 1 })];
 }
 
 function isComplete({ missed }: Run): boolean {
@@ -101,21 +117,26 @@ function bestOfEach(newestFirst: readonly Run[], periodMs: number): Run[] {
 /**
  * The newest snapshot of each of a part's last `KEPT_GENERATIONS` generations, grouped by run. The
  * state and forgotten snapshots are skipped. A volume's generation ends when it is restored,
- * adopted, moved or deleted.
+ * adopted, moved or deleted. If its newest snapshot is torn, its newest whole one stays too.
  */
 function lastOfEachGeneration(
   newestFirst: readonly Run[],
   forgotten: Forgotten,
 ): Map<Run, Snapshot[]> {
-  const seen = new Map<string, Set<string>>();
+  /** For each part and generation, whether a whole snapshot is pinned. */
+  const seen = new Map<string, Map<string, boolean>>();
   const pinned = new Map<Run, Snapshot[]>();
   for (const run of newestFirst) {
     for (const [part, snapshot] of run.parts) {
       if (part === "state" || run.number <= (forgotten[part] ?? 0)) continue;
-      const generations = seen.get(part) ?? new Set();
+      const generations = seen.get(part) ?? new Map<string, boolean>();
       const generation = `${tagged(snapshot, "volume")} ${tagged(snapshot, "epoch")}`;
-      if (generations.has(generation) || generations.size >= KEPT_GENERATIONS) continue;
-      seen.set(part, generations.add(generation));
+      const isWhole = holdsWhole(run, part);
+      const isNeeded = generations.has(generation)
+        ? isWhole && !generations.get(generation)
+        : generations.size < KEPT_GENERATIONS;
+      if (!isNeeded) continue;
+      seen.set(part, generations.set(generation, isWhole));
       pinned.set(run, [...pinned.get(run) ?? [], snapshot]);
     }
   }

@@ -4,7 +4,7 @@
  */
 import { badRequest, ClusterError, isoTime } from "../../../base/core/mod.ts";
 import type { RunChoice } from "../protocol/mod.ts";
-import { type Run, runId } from "./catalog.ts";
+import { holdsWhole, type Run, runId } from "./catalog.ts";
 
 /** A run, and why the operator may have meant another. */
 export interface Selection {
@@ -17,7 +17,8 @@ export interface Selection {
 /**
  * Selects the latest run that matches an operator's choice. A run that began exactly at the given
  * time is preferred, because start times can be out of order: a clock may have been set back, or a
- * cluster may have kept making backups after another was restored from it.
+ * cluster may have kept making backups after another was restored from it. Otherwise a run in which
+ * the part is torn is the last resort.
  *
  * @param history oldest first.
  * @param part a part that the run must hold, like `state` or `volume:shop/uploads`.
@@ -32,15 +33,26 @@ export function selectRun(
   const matching = history.filter((run) => matches(run, choice));
   const usable = matching.filter(({ parts }) => part === undefined || parts.has(part));
   const exact = usable.filter(({ startedAt }) => startedAt === at);
-  const run = exact.at(-1) ?? usable.at(-1);
+  const whole = usable.filter((run) => part === undefined || holdsWhole(run, part));
+  const run = exact.at(-1) ?? whole.at(-1) ?? usable.at(-1);
   if (run === undefined) {
     if (id !== undefined && matching.length > 0) throw badRequest(`The backup ${id} lacks ${part}`);
     return undefined;
   }
+  const warnings = part === undefined ? [] : tornWarnings(run, part);
   const other = alternativeTo(run, matching, choice);
-  if (other === undefined) return { run, warnings: [] };
-  const why = usable.includes(other) ? "matches too: choose with --backup" : `lacks ${part}`;
-  return { run, warnings: [`The backup ${titleOf(run)} is used. ${titleOf(other)} ${why}`] };
+  if (other === undefined) return { run, warnings };
+  let why = whole.includes(other) ? "matches too" : `is not one moment of ${part}`;
+  why = usable.includes(other) ? `${why}: choose with --backup` : `lacks ${part}`;
+  warnings.push(`The backup ${titleOf(run)} is used. ${titleOf(other)} ${why}`);
+  return { run, warnings };
+}
+
+/** Warns if a part that is restored from a run is torn. */
+export function tornWarnings(run: Run, part: string): string[] {
+  return run.torn.filter((each) => each.part === part).map(({ reason }) =>
+    `The backup ${titleOf(run)} is not one moment of ${part}, so check its files. ${reason}`
+  );
 }
 
 /**

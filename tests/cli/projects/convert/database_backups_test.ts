@@ -102,7 +102,7 @@ Deno.test("a database that gets no backup command gets the reason", () => {
     { image: "postgres:9.6", reason: /PostgreSQL 9/ },
     { image: "postgres", command: ["-c", "wal_level=minimal"], reason: /wal_level/ },
     { image: "bitnami/postgresql", reason: /not extend the official one/ },
-    { image: "mongo:7", reason: /may be corrupt/ },
+    { image: "mongo:7", reason: /pause it to copy its files/ },
   ];
   for (const { reason, ...fields } of rows) {
     const backup = backupOf(fields);
@@ -182,7 +182,7 @@ testRows([
     services: { db: RANDOM_ROOT },
     liveFiles: deployedWith(),
     fields: { "shop-db.volumes.rows": { path: MYSQL } },
-    noted: /will miss.*\{rows: \{backup: \{database: mysql\}\}\}/,
+    noted: /will pause it.*\{rows: \{backup: \{database: mysql\}\}\}/,
   },
   {
     name: "x-muster names the database of a deployed service",

@@ -9,10 +9,10 @@ import {
   shellQuoted,
   type TerminalWindow,
   utf8Bytes,
+  writerOf,
 } from "../../../core/mod.ts";
 import { environmentOf } from "../environment.ts";
 import { behindShell, innerScript, startScript } from "../sandbox_scripts.ts";
-import { writerOf } from "../writers.ts";
 import { shellLine } from "../shell_words.ts";
 import { execShellScript, fifoMount, type InnerScripts, STOP_EXEC_SHELL } from "./exec_shell.ts";
 import { type HostTools, type ToolName, TOOLS } from "./host_tools.ts";

@@ -1,61 +1,76 @@
-/**
- * File operations for backing up a volume while programs write to it, so any file may vanish at any
- * time. The volume is `data/` in the working directory, and copies go to `copies/files/`.
- */
-import { Buffer } from "node:buffer";
-import { dirname } from "node:path";
-import { COPY_BYTES, HOLE_BYTES } from "./limits.ts";
+/** File operations for a volume that programs write to, so that any file may vanish at any time. */
+import { lchownSync, lutimesSync } from "node:fs";
+import { COMPARED_BLOCK_BYTES, CTIME_SETTLE_MS, HOLE_BYTES } from "./limits.ts";
 
-/** A name in a directory of the volume. */
+/** A name in a directory. */
 export interface Entry {
-  /** Relative to `data`. */
+  /** Relative to the root of the tree, which is `.`. */
   readonly path: string;
-  /** Absent if it has just vanished, or its name is not UTF-8. */
+  /** Absent if it has just vanished, or its name is not UTF-8, which only restic can open. */
   readonly info: Deno.FileInfo | undefined;
 }
 
-/** The entries of one directory. The volume's root is `.`. */
-export function entriesIn(directory: string): Entry[] {
-  const listed = ifExists(() => [...Deno.readDirSync(`data/${directory}`)]) ?? [];
-  return [...new Set(listed.map(({ name }) => name))].map((name) => {
-    const path = directory === "." ? name : `${directory}/${name}`;
-    return { path, info: statOf(`data/${path}`) };
-  });
-}
-
-/** All entries of the volume, each directory before its contents. */
-export function* walk(): Generator<Entry> {
-  yield { path: ".", info: statOf("data") };
-  const pending = ["."];
-  while (pending.length > 0) {
-    for (const entry of entriesIn(pending.pop() as string)) {
-      yield entry;
-      if (entry.info?.isDirectory) pending.push(entry.path);
-    }
-  }
-}
-
-/** Whether a name is not UTF-8. The runtime cannot open such a file, but restic can. */
-export function isUndecodable({ path, info }: Entry): boolean {
-  return info === undefined && path.includes("\ufffd");
-}
-
-/** Whether a path is one of `roots`, or below one. */
-export function isWithin(path: string, roots: ReadonlySet<string>): boolean {
-  return roots.has(path) || (path.includes("/") && isWithin(dirname(path), roots));
+/** What is known when a read of files begins. */
+export interface ReadStart {
+  /** The time, in Unix milliseconds. */
+  readonly since: number;
+  /** The inode numbers of the files that were mapped writable just after that. */
+  readonly mapped: readonly string[];
 }
 
 /**
- * A string that changes when a file is written or replaced. `ctime` alone would not do, since Deno
- * truncates it to seconds.
+ * Returns a test for whether any write to a file during or after a read shows in its version. Only
+ * the first write to a mapped page does, and a later mapping still has that ahead of it. A ctime in
+ * the future is from before the clock was set back.
  */
-export function versionOf(info: Deno.FileInfo | undefined): string {
-  return info ? `${info.ino} ${info.size} ${info.mtime?.getTime()} ${info.ctime?.getTime()}` : "";
+export function settledTest({ since, mapped }: ReadStart): (info: Deno.FileInfo) => boolean {
+  const inodes = new Set(mapped.map(Number));
+  return ({ ino, ctime }) =>
+    !inodes.has(Number(ino)) &&
+    (Number(ctime) + CTIME_SETTLE_MS <= since || Number(ctime) > Date.now() + CTIME_SETTLE_MS);
+}
+
+/** A string that changes when a settled file is written or replaced. */
+export function versionOf({ ino, size, mtime, ctime }: Deno.FileInfo): string {
+  return `${ino} ${size} ${Number(mtime)} ${Number(ctime)}`;
+}
+
+/** The path of a name in a directory. */
+export function childOf(directory: string, name: string): string {
+  return directory === "." ? name : `${directory}/${name}`;
+}
+
+/** The names and types in a directory. */
+export function namesIn(directory: string): Deno.DirEntry[] {
+  return ifExists(() => [...Deno.readDirSync(directory)]) ?? [];
+}
+
+/** The entries of one directory of a tree. */
+export function entriesIn(root: string, directory: string): Entry[] {
+  return namesIn(`${root}/${directory}`).map(({ name }) => {
+    const path = childOf(directory, name);
+    return { path, info: statOf(`${root}/${path}`) };
+  });
+}
+
+/** Whether a path may stand for one that is not UTF-8. */
+export function isUndecodable(path: string): boolean {
+  return path.includes("\ufffd");
+}
+
+/** A symbolic link's target, or `undefined` if it has vanished or is not UTF-8. */
+export function targetOf(link: string): string | undefined {
+  try {
+    const target = Deno.readLinkSync(link);
+    return isUndecodable(target) ? undefined : target;
+  } catch {
+    return undefined;
+  }
 }
 
 /** A key that is the same for all hard links to a file. */
 export function inodeOf({ dev, ino }: Deno.FileInfo): string {
-  return `${dev} ${ino}`;
+  return `${dev}-${ino}`;
 }
 
 /** The size of a file without its holes: the ranges of a sparse file that take no disk space. */
@@ -64,77 +79,18 @@ export function usedBytes({ size, blocks }: Deno.FileInfo): number {
   return size - allocated >= HOLE_BYTES ? allocated : size;
 }
 
-/** Where the copy of a path is. */
-export function copyOf(path: string): string {
-  return `copies/files/${path}`;
-}
-
-/** Deletes the copy of a path, if there is one. */
-export function removeCopy(path: string): void {
-  ifExists(() => Deno.removeSync(copyOf(path), { recursive: true }));
-}
-
-/** Creates the parent directories of a copy, deletes any old copy, and returns its path. */
-export function prepareCopy(path: string): string {
-  Deno.mkdirSync(dirname(copyOf(path)), { recursive: true });
-  removeCopy(path);
-  return copyOf(path);
-}
-
-/**
- * Copies a file with its holes and attributes. Stops early once `isWanted` returns false.
- *
- * `Deno.copyFile` cannot be used, because it opens and closes the source before it copies. Closing
- * any descriptor of a file releases the process's POSIX locks on it, and `sqlite.ts` must hold its
- * lock throughout the copy.
- */
-export function copyFile(path: string, isWanted: () => boolean = () => true): void {
-  using source = Deno.openSync(`data/${path}`);
-  using target = Deno.createSync(prepareCopy(path));
-  const info = source.statSync();
-  const hole = usedBytes(info) < info.size ? Buffer.alloc(info.blksize ?? HOLE_BYTES) : undefined;
-  let size = 0;
-  for (const chunk of chunksOf(source, info.size)) {
-    if (!isWanted()) return;
-    const step = hole?.length ?? chunk.length;
-    for (let at = 0; at < chunk.length; at += step) {
-      const block = chunk.subarray(at, at + step);
-      if (hole?.equals(block)) target.seekSync(step, Deno.SeekMode.Current);
-      else writeAll(target, block);
-    }
-    size += chunk.length;
-  }
-  if (hole) target.truncateSync(size);
-  keepAttributes(info, copyOf(path));
-}
-
-/** Reads up to `size` bytes. The chunks share a buffer, so each is valid only until the next. */
-export function* chunksOf(file: Deno.FsFile, size: number): Generator<Uint8Array, undefined> {
-  const buffer = new Uint8Array(Math.min(size, COPY_BYTES));
-  for (let left = size; left > 0;) {
-    const bytes = file.readSync(buffer.subarray(0, left));
-    if (bytes === null) return;
-    yield buffer.subarray(0, bytes);
-    left -= bytes;
-  }
-}
-
-function writeAll(file: Deno.FsFile, bytes: Uint8Array): void {
-  for (let at = 0; at < bytes.length;) at += file.writeSync(bytes.subarray(at));
-}
-
-/** Gives a file this owner, mode and time. A change of owner clears setuid, so it comes first. */
+/** Gives a file this owner, time and mode. A change of owner clears setuid, so it comes first. */
 export function keepAttributes(info: Deno.FileInfo, path: string): void {
   const { mode, mtime } = info;
   keepOwner(info, path);
-  if (mtime && !Number.isNaN(mtime.getTime())) Deno.utimeSync(path, mtime, mtime);
-  Deno.chmodSync(path, Number(mode) & 0o7777);
+  if (mtime && !Number.isNaN(mtime.getTime())) lutimesSync(path, mtime, mtime);
+  if (!info.isSymlink) Deno.chmodSync(path, Number(mode) & 0o7777);
 }
 
 /** Gives a file this owner and group. */
 export function keepOwner({ uid, gid }: Deno.FileInfo, path: string): void {
   try {
-    Deno.chownSync(path, uid, gid);
+    lchownSync(path, Number(uid), Number(gid));
   } catch {
     // Only the host's root and the user pool's root may change owners. For anybody else, all of a
     // volume's files have one owner, so the error is harmless.
@@ -143,9 +99,22 @@ export function keepOwner({ uid, gid }: Deno.FileInfo, path: string): void {
 
 /** The first bytes of a regular file, as Latin-1; empty for anything else. */
 export function headerOf(path: string, bytes: number): string {
-  if (!statOf(path)?.isFile) return "";
-  using file = ifExists(() => Deno.openSync(path));
-  return file ? String.fromCharCode(...chunksOf(file, bytes).next().value ?? []) : "";
+  using file = statOf(path)?.isFile ? ifExists(() => Deno.openSync(path)) : undefined;
+  const header = new Uint8Array(bytes);
+  return String.fromCharCode(...header.subarray(0, file?.readSync(header) ?? 0));
+}
+
+/** Reads the lines of a file or a pipe. */
+export function* linesOf(file: Pick<Deno.FsFile, "readSync">): Generator<string, undefined> {
+  const buffer = new Uint8Array(COMPARED_BLOCK_BYTES);
+  const decoder = new TextDecoder();
+  let unfinished = "";
+  for (let bytes = file.readSync(buffer); bytes !== null; bytes = file.readSync(buffer)) {
+    const text = decoder.decode(buffer.subarray(0, bytes), { stream: true });
+    const lines = (unfinished + text).split("\n");
+    unfinished = lines.pop() as string;
+    yield* lines;
+  }
 }
 
 /** A file's metadata, or `undefined` if it does not exist. Symbolic links are not followed. */
@@ -153,8 +122,8 @@ export function statOf(path: string): Deno.FileInfo | undefined {
   return ifExists(() => Deno.lstatSync(path));
 }
 
-/** A JSON array of paths; empty if there is no such file. */
-export function readPaths(file: string): string[] {
+/** The value in a JSON file; an empty array if there is no such file. */
+export function readJson<Value = string[]>(file: string): Value {
   return JSON.parse(ifExists(() => Deno.readTextFileSync(file)) ?? "[]");
 }
 
@@ -170,10 +139,4 @@ export function ifExists<Value>(act: () => Value): Value | undefined {
     if (["ENOENT", "ENOTDIR", "ENAMETOOLONG", "ELOOP"].includes(code)) return undefined;
     throw error;
   }
-}
-
-/** Whether a path of the volume is a directory, with no symbolic link on the way to it. */
-export function isRealDirectory(path: string): boolean {
-  if (path !== "." && !isRealDirectory(dirname(path))) return false;
-  return statOf(path === "." ? "data" : `data/${path}`)?.isDirectory ?? false;
 }

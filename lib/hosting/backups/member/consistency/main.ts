@@ -1,33 +1,48 @@
 /**
- * The entry point of the subprocess that makes a volume's backup consistent while programs write to
- * it. The node runs it before and after restic, with a mode as its first argument.
+ * The entry point of the subprocess, with a mode as its first argument. It prints lines of JSON:
+ * questions, which the node answers with a line on standard input, and at last `{report}`.
  */
-import { type Changes, check } from "./changes.ts";
-import { make, measure, type Prepared } from "./make.ts";
+import { linesOf } from "./files.ts";
 import { merge } from "./merge.ts";
+import { type Overlays, type Programs, stageMoment } from "./moment.ts";
+import { measure, type Measured, prepare } from "./survey.ts";
 
-/** What each mode prints. */
+/** What each mode reports. `ROOM` is the free disk space in bytes. */
 export interface ConsistencyReports {
-  /**
-   * Before restic reads a volume: copies the files that may change. Its arguments are the free disk
-   * space in bytes, and the start of the backup in Unix milliseconds.
-   */
-  make: Prepared;
-  /** After that read: finds what changed during it. Its argument is the start of the backup. */
-  check: Changes;
-  /** Instead of `make` and `check`, for a volume with a `backup` command: measures its output. */
-  measure: Prepared;
-  /** After a restore: moves the copies into the volume. */
-  merge: object;
+  /** `prepare ROOM`, before restic reads a volume. */
+  prepare: Measured;
+  /** `stage ROOM IS_ISOLATED HOME…`, after it has read all those of an application. */
+  stage: Overlays;
+  /** Instead of both, for the output of a `backup` command. */
+  measure: Measured;
+  /** After a restore: moves the overlay into the volume. */
+  merge: void;
 }
 
-/** Runs one mode, prints its report as JSON or its error on one line, and exits. */
-export async function runConsistencyStep([mode, ...args]: readonly string[]): Promise<never> {
-  const [first = 0, second = 0] = args.map(Number);
-  const modes = { make: () => make(first, second), check: () => check(first), measure, merge };
+/** What the program asks of the node: the methods of `Programs`. */
+export type Question = { ask: "mapped" | "resume" } | { ask: "pause"; limitMs: number };
+
+/** Runs one mode, prints its report or its error on one line, and exits. */
+export function main([mode, room, isIsolated, ...homes]: readonly string[]): never {
+  const answers = linesOf(Deno.stdin);
+  const ask = (question: Question) => {
+    console.log(JSON.stringify(question));
+    return JSON.parse(String(answers.next().value));
+  };
+  const programs: Programs = {
+    isIsolated: isIsolated === "true",
+    mapped: () => ask({ ask: "mapped" }),
+    pause: (limitMs) => ask({ ask: "pause", limitMs }),
+    resume: () => ask({ ask: "resume" }),
+  };
+  const modes = {
+    prepare: () => prepare(Number(room), { since: Date.now(), mapped: programs.mapped() }),
+    stage: () => stageMoment(homes, Number(room), programs),
+    measure,
+    merge,
+  };
   try {
-    const report = await modes[mode as keyof ConsistencyReports]();
-    console.log(JSON.stringify(report ?? {}));
+    console.log(JSON.stringify({ report: modes[mode as keyof ConsistencyReports]() }));
     Deno.exit(0);
   } catch (error) {
     // If the cleanup of a `using` has failed too, the original error is the suppressed one.

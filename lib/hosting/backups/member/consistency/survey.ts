@@ -1,74 +1,100 @@
-/**
- * Walks a volume before its backup, to measure it and to find what restic cannot simply read:
- * SQLite databases, Git repositories, sparse files, and the files of a running database server.
- */
-import { basename, dirname } from "node:path";
+/** Walks a volume, or the output of its `backup` command, before restic reads it. */
 import {
+  entriesIn,
   type Entry,
-  ifExists,
+  headerOf,
   inodeOf,
   isUndecodable,
-  isWithin,
+  type ReadStart,
   statOf,
+  targetOf,
   usedBytes,
-  walk,
 } from "./files.ts";
-import { referencesBeside } from "./git.ts";
-import { isDatabase } from "./sqlite.ts";
+import { BUSY_MS, EXCLUDED_FILES, LARGE_BYTES } from "./limits.ts";
 
-/** The files by which the directory of a running server is recognized. */
-const SERVERS = [
-  { server: "PostgreSQL", file: "postmaster.pid", beside: "PG_VERSION" },
-  { server: "MySQL or MariaDB", file: "ibtmp1", beside: "ibdata1" },
-];
+/** A gzip file of empty input, as `pg_dump | gzip` leaves when `pg_dump` fails. */
+const EMPTY_GZIP = { bytes: 20, header: "\x1f\x8b\x08" };
 
-/** What one walk has found. */
-export interface Survey {
-  /** The total size of the files, without holes. A file with several hard links counts once. */
+/** What a walk has found. */
+export interface Measured {
+  /** The size of the files that restic will read, without holes. Hard links count once. */
   bytes: number;
-  /** The SQLite databases. */
-  readonly databases: Map<string, Deno.FileInfo>;
-  /** The paths in Git repositories that refer to objects, like `refs`. None is inside another. */
-  readonly references: Set<string>;
-  /** The files with holes. */
-  readonly sparse: string[];
-  /** A path or link that is not UTF-8. */
+  /** The first path or link that is not UTF-8. */
   undecodable?: string;
-  /** Set if a database server is running in the volume: a message that says which, and where. */
-  server?: string;
+  /** From `measure`: whether no file has any content. */
+  isEmpty?: boolean;
 }
 
-/** Walks the volume. `onEntry` gets every entry, which saves the caller a second walk. */
-export function survey(onEntry: (entry: Entry) => void): Survey {
-  const found: Survey = { bytes: 0, databases: new Map(), references: new Set(), sparse: [] };
+/** What `prepare` leaves in `copies/work/before.json`. */
+export interface Before extends ReadStart {
+  /** The inode number of each directory. */
+  readonly directories: [path: string, inode: number][];
+}
+
+/**
+ * Prepares restic's read. That skips large busy files, if there is `room` to stage them, so that a
+ * restore need not fetch them twice. It skips mapped files too: if it read one halfway through a
+ * change, its next run would see the same ctime, and reuse that.
+ */
+export function prepare(room: number, start: ReadStart): Measured {
+  const before: Before = { ...start, directories: [] };
+  const mapped = new Set(start.mapped.map(Number));
+  const excluded: string[] = [];
+  let excludedBytes = 0;
+  const found = survey(({ path, info }) => {
+    if (info?.isDirectory) before.directories.push([path, Number(info.ino)]);
+    if (!info?.isFile || info.nlink !== 1 || excluded.length >= EXCLUDED_FILES) return;
+    const isBusy = info.size >= LARGE_BYTES && Number(info.ctime) > start.since - BUSY_MS;
+    if (!(isBusy || mapped.has(Number(info.ino))) || excludedBytes + usedBytes(info) > room) return;
+    excluded.push(`${Deno.cwd()}/data/${path}`);
+    excludedBytes += usedBytes(info);
+  });
+  Deno.mkdirSync("copies/work");
+  Deno.writeTextFileSync("copies/work/before.json", JSON.stringify(before));
+  Deno.writeTextFileSync("copies/work/exclude", patternsOf(excluded));
+  return { ...found, bytes: found.bytes - excludedBytes };
+}
+
+/** Measures the output of a volume's `backup` command, like `pg_dump`. It needs no overlay. */
+export function measure(): Measured {
+  let isEmpty = true;
+  const found = survey((entry) => isEmpty &&= !hasContent(entry));
+  return { ...found, isEmpty };
+}
+
+/** Gives `onEntry` every entry, and lists the sparse files for a restore. */
+function survey(onEntry: (entry: Entry) => void): Measured {
+  const found: Measured = { bytes: 0 };
+  const sparse: string[] = [];
   const countedInodes = new Set<string>();
-  for (const entry of walk()) {
-    onEntry(entry);
-    const { path, info } = entry;
-    if (isUndecodable(entry) || hasUndecodableTarget(entry)) found.undecodable ??= path;
-    if (!info?.isFile) continue;
-    for (const { server, file, beside } of SERVERS) {
-      if (basename(path) !== file || !statOf(`data/${dirname(path)}/${beside}`)) continue;
-      found.server = `${server} is running in ${path.slice(0, -file.length) || "it"}`;
-    }
-    if (!isWithin(path, found.references)) {
-      for (const each of referencesBeside(path)) found.references.add(each);
-      if (isDatabase(`data/${path}`, info)) found.databases.set(path, info);
-    }
-    if (countedInodes.has(inodeOf(info))) continue;
+  const visit = ({ path, info }: Entry): void => {
+    onEntry({ path, info });
+    if (info?.isDirectory) entriesIn("data", path).forEach(visit);
+    // restic 0.14 corrupts such a target.
+    const hasOddTarget = info?.isSymlink && !targetOf(`data/${path}`) && statOf(`data/${path}`);
+    if (hasOddTarget || (!info && isUndecodable(path))) found.undecodable ??= path;
+    if (!info?.isFile || countedInodes.has(inodeOf(info))) return;
     if (Number(info.nlink) > 1) countedInodes.add(inodeOf(info));
     found.bytes += usedBytes(info);
-    if (usedBytes(info) < info.size) found.sparse.push(path);
-  }
+    if (usedBytes(info) < info.size) sparse.push(path);
+  };
+  visit({ path: ".", info: statOf("data") });
+  Deno.mkdirSync("copies", { recursive: true });
+  Deno.writeTextFileSync("copies/sparse.json", JSON.stringify(sparse));
   return found;
 }
 
-/** Whether an entry is a symbolic link whose target is not UTF-8, which restic 0.14 corrupts. */
-function hasUndecodableTarget({ path, info }: Entry): boolean {
-  if (!info?.isSymlink) return false;
-  try {
-    return ifExists(() => Deno.readLinkSync(`data/${path}`))?.includes("\ufffd") ?? false;
-  } catch (error) {
-    return error instanceof Deno.errors.InvalidData;
-  }
+function hasContent({ path, info }: Entry): boolean {
+  if (!info?.isFile) return info === undefined;
+  const { bytes, header } = EMPTY_GZIP;
+  return info.size === bytes ? headerOf(`data/${path}`, header.length) !== header : info.size > 0;
+}
+
+/**
+ * The contents of restic's exclude file, with wildcards escaped. restic expands variables and trims
+ * white space in that file, so a path that it would misread gets no pattern.
+ */
+function patternsOf(paths: readonly string[]): string {
+  return paths.filter((path) => !/[$\p{Cc}\ufffd]|\s$/u.test(path))
+    .map((path) => `${path.replace(/[*?[\\]/g, "\\$&")}\n`).join("");
 }

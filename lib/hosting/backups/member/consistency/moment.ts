@@ -1,0 +1,87 @@
+/**
+ * Brings the stages of an application's volumes to one moment. Either a pass finds nothing changed
+ * since the one before, or it runs while the programs are paused. The passes before a pause do most
+ * of the copying, which keeps it short.
+ */
+import { settledTest } from "./files.ts";
+import { BACKUP_PAUSE_MS, PAUSES, QUICK_PAUSE_MS, REHEARSALS } from "./limits.ts";
+import { type Pass, Stage, type Tear } from "./stage.ts";
+
+/** The application's processes, which the node controls. */
+export interface Programs {
+  /** Whether they run in sandboxes, so that a pause reaches all of them. */
+  readonly isIsolated: boolean;
+  /** The inode numbers of the files that they have mapped writable. */
+  mapped(): string[];
+  /** Returns whether they have stopped. They go on after `limitMs` at the latest. */
+  pause(limitMs: number): boolean;
+  /** Returns whether none has run since the pause began. */
+  resume(): boolean;
+}
+
+/** For each volume, the size of its overlay, and why that is not the moment. */
+export type Overlays = ReturnType<Stage["finish"]>[];
+
+/** Makes the overlay in each of these home directories. */
+export function stageMoment(homes: readonly string[], room: number, programs: Programs): Overlays {
+  const stages = homes.map((home) => new Stage(home));
+  const common = new MomentSearch(stages, room, programs).run();
+  return stages.map((stage) => stage.finish())
+    .map(({ bytes, tear = common }) => ({ bytes, tear }));
+}
+
+class MomentSearch {
+  #latest: Pass;
+  #latestMs = 0;
+  readonly #stages: readonly Stage[];
+  readonly #programs: Programs;
+
+  constructor(stages: readonly Stage[], room: number, programs: Programs) {
+    this.#stages = stages;
+    this.#programs = programs;
+    this.#latest = { isSettled: () => false, checks: undefined, room: { bytes: room } };
+  }
+
+  /** Returns nothing once the latest pass is one moment. */
+  run(): Tear | undefined {
+    if (!this.#catchUp().changed) return undefined;
+    for (let attempt = 1;; attempt++) {
+      const { changed } = this.#catchUp();
+      if (changed === undefined) return undefined;
+      const isHasty = this.#latestMs > QUICK_PAUSE_MS && attempt < PAUSES;
+      for (let count = 0; count < REHEARSALS && this.#latestMs > QUICK_PAUSE_MS; count++) {
+        this.#catchUp(isHasty);
+      }
+      const outcome = this.#latestMs > BACKUP_PAUSE_MS ? "slow" : this.#passInPause(isHasty);
+      if (outcome === "moment") return undefined;
+      if (outcome === "slow" || attempt === PAUSES) return { ...changed, cause: outcome };
+    }
+  }
+
+  #passInPause(isHasty: boolean): "moment" | "slow" | "busy" {
+    const startedAt = performance.now();
+    const isPaused = this.#programs.pause(BACKUP_PAUSE_MS);
+    if (isPaused) this.#pass(isHasty);
+    // A second pass finds writers outside the pause. A sandbox has none, so it must be quick there.
+    const confirms = !this.#programs.isIsolated || this.#latestMs <= QUICK_PAUSE_MS;
+    const isStill = isPaused && !(confirms && this.#pass(isHasty).changed);
+    const hasHeld = this.#programs.resume();
+    if (!hasHeld && performance.now() - startedAt >= BACKUP_PAUSE_MS) return "slow";
+    // All checks run, since each one that fails rules out its shortcut.
+    const isRight = hasHeld && isStill && !this.#latest.checks?.filter((check) => !check()).length;
+    return isRight ? "moment" : "busy";
+  }
+
+  /** Makes a pass while the programs run. Files that have settled meanwhile need no further one. */
+  #catchUp(isHasty = false): Pass {
+    return this.#pass(isHasty, settledTest({ since: Date.now(), mapped: this.#programs.mapped() }));
+  }
+
+  #pass(isHasty: boolean, isSettled = this.#latest.isSettled): Pass {
+    const startedAt = performance.now();
+    const pass: Pass = { isSettled, checks: isHasty ? [] : undefined, room: this.#latest.room };
+    for (const stage of this.#stages) stage.update(pass);
+    this.#latestMs = performance.now() - startedAt;
+    return this.#latest = pass;
+  }
+}
