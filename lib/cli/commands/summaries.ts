@@ -16,7 +16,7 @@ export const SUMMARIES: Readonly<Record<string, string>> = {
   rollback: "return an application to an earlier release",
   exec: "run a command in an application's live release",
   tunnel: "bring a program's private port to this machine",
-  volume: "list, move, restore, adopt, convert or delete applications' volumes",
+  volume: "list, move, restore, adopt, compare, convert or delete applications' volumes",
   disk: "show what uses each host's disk, and how to free it",
   prune: "delete an application's old releases, logs or caches",
   maintenance: "show a maintenance page for an application, and pause its cron",

@@ -36,6 +36,8 @@ import {
   type AppReply,
   type AppRequest,
   checkVotersIsolate,
+  COMPARE_SERVICE,
+  COPY_READ_SERVICE,
   DATABASE_SOFTWARE_SERVICE,
   DATABASE_USAGE_SERVICE,
   DISK_SERVICE,
@@ -110,6 +112,8 @@ export class Apps implements Part {
       await (await this.#driver.begin()).standbys.renew(from as NodeId, report)
     ),
     ...STANDBY_SERVICE.offer((request, call) => this.#accepted().standbys.serve(request, call)),
+    ...COMPARE_SERVICE.offer((order, call) => this.#accepted().comparisons.compare(order, call)),
+    ...COPY_READ_SERVICE.offer((order, call) => this.#accepted().comparisons.read(order, call)),
     ...IMAGES_SERVICE.offer(async (request, call) => {
       const { relayImageRequest } = await import("./images/mod.ts");
       const ask = (plan: AppRequest<"plan">) => this.#readForStream(plan, call);

@@ -33,6 +33,7 @@
  * | whose proxies a member's proxy trusts       | `peers/`                          |
  * | Patroni's store, for programs with `etcd`   | `patroni_store/`                  |
  * | volumes                                     | `volumes/`                        |
+ * | `muster volume compare`                     | `compare/`                        |
  * | the rules of volumes with `copies`          | `copies/`                         |
  * | the second copy of volumes, and failover    | `standby/`                        |
  * | reading and validating `services.json`      | `config/`                         |

@@ -66,6 +66,7 @@ const OPERATIONS: Readonly<Record<string, Json[]>> = {
     .map((op) => ({ op, member: "n", plan: { application: {} } })),
   "muster.files": ["upload", "list", "read"]
     .map((op) => ({ op, app: "a", files: { id: "0".repeat(64), count: 0, bytes: 0 } })),
+  "muster.volume-compare": [{ app: "a", name: "a", member: "a", paths: [], fetches: false }],
   "muster.database-software": [{}],
   "muster.database-usage": [{ app: "a" }, { app: "a", text: true }],
   "muster.disk": [

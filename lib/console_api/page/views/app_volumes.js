@@ -1,6 +1,6 @@
 // An application's volumes, the members that hold them, and their backups.
 import { useQuery } from "../api.js";
-import { badge, box, card, facts, memberLink, table, when } from "../components.js";
+import { badge, box, card, facts, hint, memberLink, table, when } from "../components.js";
 import { bytes, cli, duration, latency, timestamp } from "../format.js";
 import { h } from "../libraries.js";
 import { isSecured } from "../store.js";
@@ -93,6 +93,8 @@ function volumeCard({ app, name, kind, path, copies, ...volume }, backup) {
       ["Size", (copy) => bytes(copy.bytes), "number"],
       ["Directory", ({ directory }) => directory && h("code", null, directory), "fill wide"],
     ], "No member holds it yet"),
+    kind === "single" && previous.length > 0 &&
+      hint("To see what a previous copy has:", cli("volume", "compare", `${app}/${name}`)),
   );
 }
 

@@ -18,6 +18,7 @@ import type { MemberCalls } from "../../../base/rpc/mod.ts";
 import type { AppSecrets } from "../../secrets/mod.ts";
 import { LeaderCalls } from "../../../cluster/state/mod.ts";
 import { type Connections, isOfVoter } from "../../../base/transport/mod.ts";
+import { Comparisons } from "../compare/mod.ts";
 import { CronRunner } from "../cron/mod.ts";
 import type { EtcdGateway } from "../patroni_store/gateway/mod.ts";
 import { LEASE_SERVICE } from "../data_services.ts";
@@ -64,6 +65,8 @@ export interface Accepting {
   readonly volumes: VolumeService;
   /** Their directories. */
   readonly held: MemberVolumes;
+  /** Compares them with other copies. */
+  readonly comparisons: Comparisons;
   /** Its part in standbys. */
   readonly standbys: MemberStandbys;
   /** Prepares a one-off process in an application's release. */
@@ -234,6 +237,15 @@ export async function acceptDeploys(
     releases: () => agent.releases(),
   });
   const volumes = new VolumeService(node, processes, held, agent, standbys.transfers);
+  const comparisons = new Comparisons({
+    node,
+    processes,
+    members: rpc.client,
+    disk: held.disk,
+    applicationOf,
+    command: (app, signal) => agent.command(app, {}, signal),
+    awaitStandby: (app) => standbys.awaitStandby(app),
+  });
   await held.disk.cleanUp();
   await standbys.load();
   return {
@@ -243,6 +255,7 @@ export async function acceptDeploys(
     pulls,
     volumes,
     held,
+    comparisons,
     standbys,
     command: (app, signal, wanted = {}) => agent.command(app, wanted, signal),
     commands,

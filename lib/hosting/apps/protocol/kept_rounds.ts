@@ -4,6 +4,7 @@
  * round*. That is listed among the volume's previous copies, with an id that ends in the cause, as
  * in `20260102T030405Z-emptied`.
  */
+import { compareAdvice } from "./comparison.ts";
 import type { PreviousCopyView, VolumeView } from "./volume_views.ts";
 
 /** `emptied`: the volume has lost most of its files. `crash`: its member did not stop cleanly. */
@@ -28,7 +29,7 @@ export function keptCauseText(title: string, cause: KeptCause): string {
 export interface KeptRound extends PreviousCopyView {
   /** Why it was kept. */
   readonly cause: KeptCause;
-  /** A sentence that gives the cause, and says where the copy is. */
+  /** A sentence that gives the cause, and the command that fetches its files. */
   readonly text: string;
 }
 
@@ -37,8 +38,9 @@ export function keptRoundsOf({ app, name, previousCopies = [] }: VolumeView): Ke
   return previousCopies.flatMap((copy) => {
     const cause = keptCauseOf(copy.id);
     if (cause === undefined) return [];
+    const advice = compareAdvice(`${app}/${name}`, copy.member.name, copy.id);
     const text = `${keptCauseText(`${app}/${name}`, cause)}: ${copy.member.name} keeps the files ` +
-      `from before for ${KEPT_ROUND_DAYS} days, in ${copy.directory}`;
+      `from before for ${KEPT_ROUND_DAYS} days, in ${copy.directory}; ${advice}`;
     return { ...copy, cause, text };
   });
 }

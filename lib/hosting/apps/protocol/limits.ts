@@ -20,3 +20,5 @@ export const EXEC_CHUNK_BYTES = 48_000;
 export const IMAGE_RECORD_BYTES = 32_768;
 /** Names of one kind in a deletion: at least as many as a cluster can have secrets. */
 export const PURGED_NAMES = 4_096;
+/** Paths that one `muster volume compare` may name: each file is tested against all of them. */
+export const COMPARED_PATHS = 256;

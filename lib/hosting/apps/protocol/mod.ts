@@ -13,11 +13,13 @@
  * `release_streams.ts` has the streams that upload files and pull an image, and `images.ts` the
  * image's record. `database_usage.ts` describes a PostgreSQL server,
  * and `disk_usage.ts` a member's disk. `redis_advice.ts` is shared by plans and refusals.
- * `advice.ts` has the codes and fields of the advice in plans and errors.
+ * `advice.ts` has the codes and fields of the advice in plans and errors. `comparison.ts` has the
+ * streams that compare a volume with another copy.
  *
  * @module
  */
 export * from "./advice.ts";
+export * from "./comparison.ts";
 export type * from "./cron_views.ts";
 export * from "./database_usage.ts";
 export * from "./disk_usage.ts";

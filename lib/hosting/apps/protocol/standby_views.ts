@@ -4,6 +4,7 @@
  * standby takes its place, and the old holder later keeps its files as a *previous copy*.
  */
 import { formatAge, isoTime } from "../../../base/core/mod.ts";
+import { compareAdvice } from "./comparison.ts";
 import { keptCauseOf } from "./kept_rounds.ts";
 import type {
   PreviousCopyView,
@@ -78,10 +79,10 @@ export function returnedCopyOf(volume: VolumeView): ReturnedCopy | undefined {
 /** A sentence that says how to get the writes that a failover missed from the old holder's files. */
 export function missedWritesText(
   { app, name }: VolumeView,
-  { member, directory }: Pick<VolumeCopyView, "member" | "directory">,
+  copy: Pick<VolumeCopyView, "member"> & { readonly id?: string },
 ): string {
-  return `${member.name} may have writes to ${app}/${name} that the asynchronous standby missed: ` +
-    `copy what you need from ${directory} on that host`;
+  return `${copy.member.name} may have writes to ${app}/${name} that the standby missed: ` +
+    compareAdvice(`${app}/${name}`, copy.member.name, copy.id);
 }
 
 /**

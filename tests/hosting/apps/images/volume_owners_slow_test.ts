@@ -93,16 +93,18 @@ Deno.test("a volume with several owners is handled like any other", {
     });
 
     await t.step("a move to another range of ids keeps owners, groups and modes", async () => {
-      const [token = ""] = /muster-1-\S+/.exec(await host.muster("token create --voter")) ?? [];
-      host.cluster.prefixes.set("grace", host.cluster.prefixes.get("ada")!);
-      const flags = ["--deploys", "--isolate", "--user-pool", gracePool.path, "--token", token];
-      const place = ["--host", "127.0.0.1", "--data", `${host.folder}/grace`];
-      await host.cluster.start("grace", host.node, ...flags, ...place);
+      await host.addVoter("grace", "--isolate", "--user-pool", gracePool.path);
       await host.shown("releases shop", /(grace.*current)/);
       await host.muster("volume move shop/data grace");
       assertEquals(await host.shell("shop", LIST_FILES), listed);
       assertEquals(ownerOf(`${ada}/shop/data/data`), adaPool.hostId(70));
       assertEquals(ownerOf(`${grace}/shop/data/data`), gracePool.hostId(70));
+    });
+
+    await t.step("so does a fetch from the old copy", async () => {
+      await host.shell("shop", "cd /data; rm -r db link linked");
+      await host.muster("volume compare shop/data --fetch");
+      assertEquals(await host.shell("shop", LIST_FILES), listed);
     });
 
     await t.step(

@@ -108,7 +108,7 @@ Deno.test("a failover says what may be missing, and where the old holder keeps i
     "HOLDER_RETURNED",
   ]);
   const [kept] = found as [Finding];
-  assertStringIncludes(kept.message, "from /data1/volumes/shop/db.previous-");
+  assertStringIncludes(kept.message, "muster volume compare shop/db --node node1 --copy 2");
   await world.succeed(...kept.message.match(/Then run muster (.+) to free/)![1]!.split(" "));
   assert((await findings(world)).every(({ id }) => id !== kept.id));
 });
@@ -128,7 +128,7 @@ Deno.test("a former holder's files and their fault are named, also without stand
   const kept = (await findings(world)).find(({ id }) => id === "OLD_FILES_KEPT:shop/db");
   assertMatch(
     kept?.message ?? "",
-    /node2 may have writes .* from \/data2.*db.previous-\S+ on node1/,
+    /node2 may have writes .* muster volume compare shop\/db --node node2 shows .*db.previous-\S+ on node1/,
   );
 });
 
@@ -146,17 +146,17 @@ Deno.test("the files of every failover are named, and kept while no other copy a
   await failOver(2, 3, 1);
   assertMatch(
     await advice(),
-    /from \/data2\S+db.previous-.* Then run .*\/data1\S+db.previous-\S+ on node1/,
+    /compare shop\/db --node node2 --copy .* Then run .*\/data1\S+db.previous-\S+ on node1/,
   );
 
   await world.succeed("transfer", "node1");
   await world.machines.pass(5_000);
   world.process(3).kill();
   await world.machines.pass(5_000);
-  assertMatch(await advice(), /data2.*Delete nothing/);
+  assertMatch(await advice(), /--node node2.*Delete nothing/);
   assert(!(await advice()).includes("volume delete"));
   await world.protects(1, 2);
-  assertMatch(await advice(), /data1.*data2|data2.*data1/);
+  assertMatch(await advice(), /data1.*(data2|--node node2)|(data2|--node node2).*data1/);
 });
 
 Deno.test("a move that ends in a failover fails, and says what may be missing", async () => {

@@ -4,14 +4,15 @@ import { listCommand } from "./list_command.ts";
 import { moveCommand } from "./move_command.ts";
 import { restoreCommand } from "./restore_command.ts";
 import { adoptCommand } from "./adopt_command.ts";
+import { compareCommand } from "./compare_command.ts";
 import { convertCommand } from "./convert_command.ts";
 import { deleteCommand } from "./delete_command.ts";
 
 /** `muster volume …`: manages the directories that outlast releases. */
 export const volumeCommand: Command = {
   name: "volume",
-  summary: "list, move, restore, adopt, convert or delete applications' volumes",
-  usage: ["volume list|move|restore|adopt|convert|delete [ARGUMENTS] [FLAGS]"],
+  summary: "list, move, restore, adopt, compare, convert or delete applications' volumes",
+  usage: ["volume list|move|restore|adopt|compare|convert|delete [ARGUMENTS] [FLAGS]"],
   flags: [],
   details: 'A deploy creates the "volumes" of services.json. With "standby", a second member ' +
     "keeps an asynchronous copy, which is no backup: see muster backups. A VOLUME is written as " +
@@ -26,6 +27,7 @@ export const volumeCommand: Command = {
     move: () => Promise.resolve(moveCommand),
     restore: () => Promise.resolve(restoreCommand),
     adopt: () => Promise.resolve(adoptCommand),
+    compare: () => Promise.resolve(compareCommand),
     convert: () => Promise.resolve(convertCommand),
     delete: () => Promise.resolve(deleteCommand),
   },

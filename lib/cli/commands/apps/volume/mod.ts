@@ -1,5 +1,5 @@
 /**
- * `muster volume`: lists, moves, restores, adopts, converts and deletes applications' volumes.
+ * `muster volume`: the commands about applications' volumes.
  *
  *     arguments ─► request to the master ─► follow the move ─► wait for the programs ─► print
  *
@@ -10,6 +10,7 @@
  * | `move`                            | `move_command.ts`                  |
  * | `restore`                         | `restore_command.ts`               |
  * | `adopt`                           | `adopt_command.ts`                 |
+ * | `compare`                         | `compare_command.ts`               |
  * | `convert`                         | `convert_command.ts`               |
  * | `delete`, and repeating it safely | `delete_command.ts`, `deletion.ts` |
  * | their shared arguments            | `arguments.ts`                     |

@@ -27,7 +27,8 @@ export async function keepRound(
     const previous = await disk.nextPrevious({ app, name }, cause);
     await disk.moveInPrevious(previous, marker, moveTo);
     const place = `${disk.directoryOf(previous)} on ${node.self.name}`;
-    log(app, "warning", `${news}: the earlier files stay in ${place} for ${KEPT_ROUND_DAYS} days`);
+    const kept = `the earlier files stay in ${place} for ${KEPT_ROUND_DAYS} days`;
+    log(app, "warning", `${news}: ${kept}. See muster volume compare ${app}/${name}`);
   });
   // Prune now too: if the new round fails to commit, each retry sets another copy aside.
   await pruneKeptRounds(context, { app, name });
