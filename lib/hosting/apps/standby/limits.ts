@@ -39,7 +39,7 @@ export const HOLD_MS = 2_000;
 /** Milliseconds for a round after which responses wait again: half of `HOLD_MS`, as a margin. */
 export const QUICK_ROUND_MS = 1_000;
 /** Milliseconds for which a standby stays behind at first: a brief fault should cost little. */
-export const RESYNC_MS = 2_000;
+export const RESYNC_FIRST_MS = 2_000;
 /** Factor by which that time grows, so that a file that is too large stalls few responses. */
 export const RESYNC_FACTOR = 4;
 /** Milliseconds to which it grows at most, since a failover needs a command meanwhile. */
@@ -51,7 +51,7 @@ export const STAYS_BEHIND_MS = 30_000;
 /** Milliseconds of waiting from which a response counts as slow: a visitor notices that. */
 export const SLOW_HOLD_MS = 250;
 /** Milliseconds of waiting for a large file that are a stall: a visitor would not bear many. */
-export const STALL_MS = 500;
+export const STALLED_HOLD_MS = 500;
 /** Stalls in a row until a standby counts as behind: one large upload may cause two. */
 export const STALLS = 3;
 /** Milliseconds for which a slow file is named: longer than `RESYNC_MAX_MS`, to leave no gap. */

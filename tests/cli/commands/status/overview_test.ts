@@ -31,7 +31,7 @@ const DATABASE = app("db", {
 const ON_ONE_HOST = [{ program: "web", mode: "volume", wanted: 1, missing: 0 }];
 const WIKI = app("wiki", {
   placement: ON_ONE_HOST,
-  volumes: [{ copies: [], standby: { member: { name: "eve" }, state: "ready" } }],
+  volumes: [{ copies: [], standby: { member: { name: "eve" }, state: "ready", isInSync: true } }],
 });
 const BLOG = app("blog", {
   placement: ON_ONE_HOST,

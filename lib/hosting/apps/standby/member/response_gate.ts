@@ -11,7 +11,7 @@ import {
   QUICK_ROUND_MS,
   SLOW_FILE_MS,
   SLOW_HOLD_MS,
-  STALL_MS,
+  STALLED_HOLD_MS,
   STALLS,
 } from "../limits.ts";
 import type { HolderReport } from "../messages.ts";
@@ -185,7 +185,7 @@ export class ResponseGate {
     if (slowest === undefined || at - startedAt < SLOW_HOLD_MS) return false;
     const path = firstWords(slowest.path, ROUND_ERROR_CHARACTERS);
     this.#slow = { file: { path, bytes: slowest.bytes }, at };
-    return at - startedAt >= STALL_MS;
+    return at - startedAt >= STALLED_HOLD_MS;
   }
 
   /** Responses that overlap share their rounds, so they count as one stall. */

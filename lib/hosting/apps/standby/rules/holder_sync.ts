@@ -13,7 +13,7 @@
  *     rounds are quick again
  */
 import type { Millis } from "../../../../base/core/mod.ts";
-import { RESYNC_FACTOR, RESYNC_MAX_MS, RESYNC_MS, STABLE_SYNC_MS } from "../limits.ts";
+import { RESYNC_FACTOR, RESYNC_FIRST_MS, RESYNC_MAX_MS, STABLE_SYNC_MS } from "../limits.ts";
 
 /** A holder's phase. Each change makes a new object, so a late answer can tell that it is late. */
 export interface HolderSync {
@@ -41,7 +41,7 @@ export function isHolding({ phase }: HolderSync): boolean {
 export function leaveSync(sync: HolderSync, now: Millis): HolderSync {
   if (!isHolding(sync)) return sync;
   const lastMs = now - sync.since < STABLE_SYNC_MS ? sync.backoffMs : 0;
-  const backoffMs = Math.min(Math.max(RESYNC_MS, RESYNC_FACTOR * lastMs), RESYNC_MAX_MS);
+  const backoffMs = Math.min(Math.max(RESYNC_FIRST_MS, RESYNC_FACTOR * lastMs), RESYNC_MAX_MS);
   return { phase: "leaving", since: now, backoffMs };
 }
 
