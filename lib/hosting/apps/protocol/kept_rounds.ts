@@ -1,5 +1,5 @@
 /**
- * A *standby* is an asynchronous copy of a volume, which receives the files in transfers called
+ * A *standby* is a second copy of a volume, which receives the files in transfers called
  * *rounds*. Before a round that may destroy data, the standby sets its current files aside: a *kept
  * round*. That is listed among the volume's previous copies, with an id that ends in the cause, as
  * in `20260102T030405Z-emptied`.

@@ -15,7 +15,7 @@ export const volumeCommand: Command = {
   usage: ["volume list|move|restore|adopt|compare|convert|delete [ARGUMENTS] [FLAGS]"],
   flags: [],
   details: 'A deploy creates the "volumes" of services.json. With "standby", a second member ' +
-    "keeps an asynchronous copy, which is no backup: see muster backups. A VOLUME is written as " +
+    "keeps a live copy, which is no backup: see muster backups. A VOLUME is written as " +
     "APP/NAME. Changes need an admin token.",
   examples: [
     ["muster volume list", "members and sizes"],
