@@ -103,7 +103,10 @@ Deno.test("a volume with several owners is handled like any other", {
 
     await t.step("so does a fetch from the old copy", async () => {
       await host.shell("shop", "cd /data; rm -r db link linked");
-      await host.muster("volume compare shop/data --fetch");
+      // The newest previous copy is from before the conversion.
+      const fetch = "volume compare shop/data --fetch";
+      await assertRejects(() => host.muster(fetch), Error, 'another "users"');
+      await host.muster(`${fetch} --copy old`);
       assertEquals(await host.shell("shop", LIST_FILES), listed);
     });
 
