@@ -44,9 +44,13 @@ export async function prepareDraft(shell: Shell, tree: number): Promise<void> {
   await shell.run("begin a round on the standby", resume);
 }
 
-/** Throws unless that many bytes fit on the standby's disk. */
-export function checkRoom({ files, directory }: RoundDependencies, bytes: number): void {
-  const hasInodes = (files.inodeRoom?.(directory) ?? 0) >= 0;
+/** Throws unless that many bytes and new entries fit on the standby's disk. */
+export function checkRoom(
+  { files, directory }: RoundDependencies,
+  bytes: number,
+  entries = 0,
+): void {
+  const hasInodes = (files.inodeRoom?.(directory) ?? Infinity) >= entries;
   if (!hasInodes || bytes > (files.room(directory) ?? Infinity)) throw new DiskFull(bytes);
 }
 

@@ -23,6 +23,8 @@ export const CHECKED_LOG_BYTES = 33_554_432;
 export const OPEN_ROUND_MS = 600_000;
 /** Pieces of patches that the standby's program may be behind: enough to keep it busy. */
 export const PENDING_PIECES = 16;
+/** Bytes of disk that a new file or directory may take besides its contents: one block. */
+export const ENTRY_BYTES = 4_096;
 /** Milliseconds between heartbeats, since a tool may work for long without any output. */
 export const ROUND_HEARTBEAT_MS = 3_000;
 /** Milliseconds without a message until a round fails: several heartbeats. */

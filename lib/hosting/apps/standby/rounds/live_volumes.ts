@@ -75,9 +75,10 @@ export class LiveVolumes {
     const compared = this.#comparing.then(async () => {
       const startedAt = clock.now();
       const since = Date.now();
-      // A failure of the program shows in the next pass.
+      // Waiting for a pass could deadlock: its answers queue behind rsync's data. A failure of the
+      // program shows in the next pass.
       const take = (paths: string[]) =>
-        this.reader.call("markDifferences", paths, since).catch(() => {});
+        void this.reader.call("markDifferences", paths, since).catch(() => {});
       try {
         for (const [name, from] of Object.entries(this.#directories)) {
           await copy.compare({ name, from, readsContents, take });

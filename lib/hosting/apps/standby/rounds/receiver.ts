@@ -5,7 +5,7 @@
  */
 import type { Channel, Commit, Request } from "./channel.ts";
 import { checkRoom, prepareDraft } from "./draft.ts";
-import { PENDING_PIECES } from "./limits.ts";
+import { ENTRY_BYTES, PENDING_PIECES } from "./limits.ts";
 import type { Writer } from "./program/mod.ts";
 import { ProgramProcess } from "./program_process.ts";
 import type { IncomingRound } from "./round.ts";
@@ -79,9 +79,13 @@ export class Receiver implements AsyncDisposable {
   }
 
   async #take(bytes: Uint8Array): Promise<void> {
+    const { dependencies } = this.#store;
     if (this.stored.hasJournal) this.#openBytes += bytes.length;
-    checkRoom(this.#store.dependencies, this.#openBytes || bytes.length);
-    const taken = this.#writer.call("take", bytes);
+    checkRoom(dependencies, this.#openBytes || bytes.length);
+    // A record that does not fit would leave the tree half changed, until somebody frees space.
+    const taken = this.#writer.call("take", bytes).then((created) =>
+      checkRoom(dependencies, this.#openBytes + created * ENTRY_BYTES, created)
+    );
     taken.catch((error) => this.#channel.fail(error));
     if (this.#pending.push(taken) > PENDING_PIECES) await this.#pending.shift();
   }

@@ -36,7 +36,7 @@ export interface Comparison {
   /** Whether to read all files. Otherwise those with equal sizes and times count as equal. */
   readonly readsContents: boolean;
   /** Takes the next few paths that differ. */
-  take(paths: string[]): Promise<void>;
+  take(paths: string[]): void;
 }
 
 /** Compares a volume in a dry run. The other end of the channel must call `runServer`. */
@@ -46,11 +46,11 @@ export async function compare(
   { name, from, readsContents, take }: Comparison,
 ): Promise<void> {
   let unfinished = "";
-  const sift = async (text: string): Promise<string> => {
+  const sift = (text: string): string => {
     const lines = (unfinished + text).split("\n");
     unfinished = lines.pop() as string;
     const paths = lines.flatMap((line) => DIFFERENCE.exec(line)?.[1] ?? []).map(unescapePath);
-    if (paths.length > 0) await take(paths.map((path) => path === "." ? name : `${name}/${path}`));
+    if (paths.length > 0) take(paths.map((path) => path === "." ? name : `${name}/${path}`));
     return lines.filter((line) => line.startsWith("rsync")).map((line) => `${line}\n`).join("");
   };
   const flags = ["--dry-run", "--recursive", "--delete", "--ignore-errors", "--out-format==%i %n"];
@@ -72,7 +72,7 @@ export async function relay(
   sandbox: Sandbox,
   channel: Channel,
   command: readonly [string, ...string[]],
-  { input = [], sift }: { input?: Uint8Array[]; sift?: (text: string) => Promise<string> } = {},
+  { input = [], sift }: { input?: Uint8Array[]; sift?: (text: string) => string } = {},
 ): Promise<[Outcome, Outcome]> {
   const output = (bytes: Uint8Array) => channel.sendData([bytes]);
   await using script = await startScript(sandbox, command, output, sift);

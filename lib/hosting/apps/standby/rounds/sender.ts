@@ -122,7 +122,6 @@ export class RoundSender {
       const cause = channel?.signal.aborted ? channel.signal.reason : error;
       const isResumable = cause instanceof PauseTooShort && copy?.transfer === undefined &&
         this.#dependencies.ports.clock.now() < giveUpAt;
-      if (cause instanceof FeedGap) this.#base = undefined;
       if (!isResumable) await this.#disconnect();
       throw cause;
     } finally {
@@ -155,7 +154,7 @@ export class RoundSender {
     ]);
     connection.copy = copy;
     if (!greeting.hasRound) connection.giveUpAt = Infinity;
-    checkGap(gap, order, known === undefined);
+    this.#checkGap(gap, order, known === undefined);
     if (known !== undefined) return false;
     await (greeting.isEmpty ? volumes.reader.call("markAll") : volumes.compare(copy, true));
     if (greeting.hasRound) this.#base = greeting.base;
@@ -195,18 +194,22 @@ export class RoundSender {
     const copy = connection.copy as RemoteCopy;
     connection.giveUpAt ??= this.#dependencies.ports.clock.now() + OPEN_ROUND_MS;
     if (isFinal && !isCompared) await volumes.compare(copy, false);
-    if (isFinal) await reader.call("verifyLogs", Number.MAX_SAFE_INTEGER);
+    if (isFinal) {
+      // This pass too reads only the end of a log.
+      await reader.call("pass", false);
+      await reader.call("verifyLogs", Number.MAX_SAFE_INTEGER);
+    }
     if (fence) await volumes.refreshMappings(fence, order.isAwaited === true);
     const pass = async (isPaused: boolean): Promise<PassReport> => {
       if (isPaused && fence) await volumes.scanMappings(fence);
       const report = await this.#pass(copy, reader, isPaused);
-      checkGap(report.gap, order, isCompared);
+      this.#checkGap(report.gap, order, isCompared);
       return report;
     };
     const round = await this.#captures.capture(order, { pass, largest: () => this.#largest });
-    // Nobody relies on the holder's files after a final round, and its disk may be read-only.
-    const isKept = fence !== undefined && !isFinal && round.hasChanges;
-    await Promise.all([reader.call("flush"), isKept && reader.call("sync"), order.verify()]);
+    // A move's source may be read-only. After a handover, these files are the standby's copy.
+    const needsSync = fence !== undefined && round.hasChanges;
+    await Promise.all([reader.call("flush"), needsSync && reader.call("sync"), order.verify()]);
     connection.channel.signal.throwIfAborted();
     const { capturedAt } = round;
     await copy.commit({ op: "commit", number, sender: this.#id, capturedAt, followsCrash });
@@ -235,6 +238,14 @@ export class RoundSender {
     return { ...report, isMoment: false, readMs: clock.now() - startedAt };
   }
 
+  /** Without all watches, only a round that has compared every file while nothing ran is exact. */
+  #checkGap(gap: PassReport["gap"], { fence, isFinal }: RoundOrder, isCompared: boolean): void {
+    if (gap === undefined) return;
+    this.#base = undefined;
+    if (gap === "watches" && fence !== undefined && !isFinal) throw new Error(LACKS_WATCHES);
+    if (gap === "overflow" || !isCompared) throw new FeedGap();
+  }
+
   async #onEvent(event: ProgramEvent, data: Uint8Array): Promise<void> {
     const copy = this.#connection?.copy;
     if (event.op === "changed") this.#onChange?.();
@@ -261,14 +272,4 @@ export class RoundSender {
     await this.#volumes?.reader.call("end", false).catch(() => {});
     await connection.stream[Symbol.asyncDispose]();
   }
-}
-
-/** Without all watches, only a round that has compared every file while nothing ran is exact. */
-function checkGap(
-  gap: PassReport["gap"],
-  { fence, isFinal }: RoundOrder,
-  isCompared: boolean,
-): void {
-  if (gap === "watches" && fence !== undefined && !isFinal) throw new Error(LACKS_WATCHES);
-  if (gap === "overflow" || (gap === "watches" && !isCompared)) throw new FeedGap();
 }

@@ -75,7 +75,7 @@ export async function startScript(
   sandbox: Sandbox,
   [script, ...args]: readonly [string, ...string[]],
   output: (bytes: Uint8Array) => Promise<void> | void,
-  sift: (text: string) => Promise<string> | string = (text) => text,
+  sift: (text: string) => string = (text) => text,
 ): Promise<Script> {
   const { processes, directory, env, hasImageUsers, signal } = sandbox;
   const { mounts = [], priority = "program", isIsolated = true } = sandbox;
@@ -93,8 +93,7 @@ export async function startScript(
   }, {
     async bytes(stream, bytes) {
       if (stream === "out") return await output(bytes);
-      const text = await sift(new TextDecoder().decode(bytes));
-      errors = (errors + text).slice(0, TOOL_ERROR_BYTES);
+      errors = (errors + sift(new TextDecoder().decode(bytes))).slice(0, TOOL_ERROR_BYTES);
     },
   });
   const stop = () => {

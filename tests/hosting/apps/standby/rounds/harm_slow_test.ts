@@ -1,5 +1,6 @@
 // Rounds that would harm the standby's copy.
-import { assertEquals } from "@std/assert";
+import { Buffer } from "node:buffer";
+import { assertEquals, assertRejects } from "@std/assert";
 import { contentsOf, type Pair, pairTest as test } from "./pair.ts";
 
 const MANY = "mkdir many; seq 40 | split -l 1 - many/";
@@ -44,6 +45,23 @@ test("the round before is kept if a volume is emptied, and not if it only change
   assertEquals(pair.kept, ["files emptied", "files emptied"]);
   assertEquals(await contentsOf(`${pair.directory}/kept-0`), before);
   assertEquals(Deno.readTextFileSync(`${pair.directory}/kept-1/db`), "1\n");
+});
+
+test("the standby commits nothing that the holder's disk has not synced", async (pair) => {
+  const { startCommand } = pair.holder.processes;
+  pair.holder.processes.startCommand = async (...args) => {
+    const command = await startCommand(...args);
+    const write = (bytes: Uint8Array) => {
+      const text = Buffer.from(bytes).toString("latin1");
+      return command.write(Buffer.from(text.replace('"sync"', '"fail"'), "latin1"));
+    };
+    return { ...command, write };
+  };
+  // After a handover, the files of its last round count as the standby's copy.
+  for (const isFinal of [false, true]) {
+    await assertRejects(() => pair.send({ isFinal }), Error, "call");
+  }
+  assertEquals(await pair.store.read(), undefined);
 });
 
 test("after a crash the round before is kept, and shares no file with the next", async (pair) => {

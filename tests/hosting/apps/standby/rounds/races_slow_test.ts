@@ -141,10 +141,11 @@ test("directories may be renamed before they are watched, and swap while they ar
   await pair.assertCopy();
 });
 
-test("without enough watches, only a last round succeeds", async (pair) => {
+test("without enough watches, only moves succeed, until the limit is raised", async (pair) => {
   const start = pair.processes.startCommand.bind(pair.processes);
-  const limit = 'echo 3 >/proc/sys/user/max_inotify_watches && exec "$@"';
+  let watches = 3;
   const startCommand: typeof start = (program, output) => {
+    const limit = `echo ${watches} >/proc/sys/user/max_inotify_watches && exec "$@"`;
     const command = ["unshare", "-Ur", "sh", "-c", limit, "sh", ...program.command];
     return start({ ...program, command, isolation: undefined }, output);
   };
@@ -158,6 +159,10 @@ test("without enough watches, only a last round succeeds", async (pair) => {
   await pair.shell("echo 2 | tee a/1 b/1 c/1 >d/1");
   await pair.send({ fence: undefined, isFinal: true });
   await pair.assertCopy();
+
+  await assertRejects(() => pair.send(), Error, "fs.inotify.max_user_watches");
+  watches = 99;
+  await pair.send();
 });
 
 test("read-only directories need no nested user namespace", async (pair) => {

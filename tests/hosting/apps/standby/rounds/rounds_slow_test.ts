@@ -40,6 +40,9 @@ test("a round sends only the blocks that changed, and a log starts none", async 
   await pair.shell(`echo edit | ${PATCH} seek=5000000 of=app.log; echo line >>app.log`);
   await pair.send({ isFinal: true });
   await pair.assertCopy();
+  await pair.shell(`echo again | ${PATCH} seek=5000000 of=app.log; echo line >>app.log`);
+  await pair.send({ isFinal: true });
+  await pair.assertCopy();
 });
 
 test("no file crosses twice after an interruption, a restart or a handover", async (pair) => {
@@ -72,6 +75,13 @@ test("no file crosses twice after an interruption, a restart or a handover", asy
   await pair.shell("echo 3 >same");
   await pair.send({ onChunk: (chunk) => assert(!Array.isArray(chunk) || chunk[0] === null) });
   await pair.assertCopy();
+});
+
+test("a large file that changes during a first round does not cross twice", async (pair) => {
+  await pair.shell("head -c 9000000 /dev/urandom >db; cd ../constructor; seq 4200 | xargs touch");
+  const edits = [`echo edit | ${PATCH} of=db`];
+  await pair.send({ onChunk: () => pair.sentBytes > MB && pair.shell(edits.pop() ?? ":") });
+  assertLess(pair.sentBytes, 12 * MB);
 });
 
 test("a standby that is not as the holder remembers it is repaired", async (pair) => {
@@ -122,17 +132,23 @@ test("after a crash, the journal restores every confirmed round and no other", a
 });
 
 test("a failed round names its remedy, and leaves the complete round alone", async (pair) => {
-  await pair.shell("echo 1 >small");
+  const deep = `${"d".repeat(200)}/`.repeat(18);
+  await pair.shell(`echo 1 >small; mkdir -p ${deep}`);
   await pair.send();
   const before = await contentsOf(pair.live);
   await pair.shell("echo 2 >small; seq 99999 >big");
   pair.standby.files.room = () => MB / 4;
   await assertRejects(() => pair.send(), Error, "the standby's disk is too full for 1 MiB");
   assertEquals((await pair.standby.files.list(pair.standby.directory)).sort(), ["1", "round.json"]);
+  // These take far more room in the tree than in the journal.
+  await pair.shell("rm big; seq 99 | split -l 1");
+  await assertRejects(() => pair.send(), Error, "the standby's disk is too full");
   pair.standby.files.room = () => Infinity;
-  await pair.shell(`mkdir -p ${`${"d".repeat(200)}/`.repeat(25)}`);
-  await assertRejects(() => pair.send(), Error, "shorten or delete it");
-  await pair.shell("rm -r d*");
+  for (const create of ["mkdir", "touch"]) {
+    await pair.shell(`${create} ${deep}${"f".repeat(200)}`);
+    await assertRejects(() => pair.send(), Error, "shorten or delete it");
+    await pair.shell(`rm -r ${deep}f*`);
+  }
   await pair.assertCopy(before);
 
   // The holder needs no space.

@@ -30,10 +30,12 @@ const batch = new Uint8Array(PIECE_BYTES);
 
 /** Reads a file from a block on, in batches, and skips its holes. */
 export function* readBlocks(file: OpenFile, size: number, first = 0): Generator<Block[]> {
+  // Finding the end of a range costs in proportion to its length, so it is done once.
+  let range: [number, number] | undefined = [0, size <= BLOCK_BYTES ? size : 0];
   for (let index = first; index * BLOCK_BYTES < size;) {
-    const range = size <= BLOCK_BYTES ? [0, size] as const : file.dataFrom(index * BLOCK_BYTES);
+    if (index * BLOCK_BYTES >= range[1]) range = file.dataFrom(index * BLOCK_BYTES);
     if (range === undefined || range[0] >= Math.min(size, range[1])) return;
-    index = Math.floor(range[0] / BLOCK_BYTES);
+    index = Math.max(index, Math.floor(range[0] / BLOCK_BYTES));
     const at = index * BLOCK_BYTES;
     const end = Math.min(size, Math.ceil(range[1] / BLOCK_BYTES) * BLOCK_BYTES);
     const bytes = file.readAt(at, batch.subarray(0, end - at));
@@ -129,40 +131,39 @@ export class BlockHasher {
   }
 }
 
-/** The files that were sent last, by path. */
+/** The files that were sent last, by path. Many small ones displace no large one. */
 export class SentFiles {
-  readonly #files = new Map<string, SentFile>();
+  readonly #small = new Map<string, SentFile>();
+  readonly #large = new Map<string, SentFile>();
+  /** The contents of the small ones. The hashes of a large one take a thousandth of its size. */
   #bytes = 0;
 
   get(path: string): SentFile | undefined {
-    return this.#files.get(path);
+    return this.#small.get(path) ?? this.#large.get(path);
   }
 
-  /** Remembers a file. Over the limits, it forgets the oldest, and small ones before large ones. */
+  /** Remembers a file. Over the limits, it forgets the oldest. */
   set(path: string, file: SentFile): void {
     this.delete(path);
-    this.#files.set(path, file);
-    this.#bytes += costOf(file);
-    for (const [oldest, { size }] of this.#files) {
-      const areTooMany = this.#files.size > REMEMBERED_FILES;
-      if (oldest === path || (!areTooMany && this.#bytes <= REMEMBERED_BYTES)) break;
-      if (areTooMany || size <= REMEMBERED_FILE_BYTES) this.delete(oldest);
+    const files = file.size > REMEMBERED_FILE_BYTES ? this.#large : this.#small;
+    files.set(path, file);
+    if (files === this.#small) this.#bytes += file.size;
+    for (const oldest of files.keys()) {
+      if (files.size <= REMEMBERED_FILES && this.#bytes <= REMEMBERED_BYTES) break;
+      this.delete(oldest);
     }
   }
 
   delete(path: string): void {
-    const file = this.#files.get(path);
-    if (file) this.#bytes -= costOf(file);
-    this.#files.delete(path);
+    this.#bytes -= this.#small.get(path)?.size ?? 0;
+    this.#small.delete(path);
+    this.#large.delete(path);
   }
 
   /** Forgets the files whose paths pass a test. */
   deleteIf(test: (path: string) => boolean): void {
-    for (const path of this.#files.keys()) if (test(path)) this.delete(path);
+    for (const path of [...this.#small.keys(), ...this.#large.keys()]) {
+      if (test(path)) this.delete(path);
+    }
   }
-}
-
-/** The memory for a file's contents. The hashes of large files take a thousandth of their size. */
-function costOf({ size }: SentFile): number {
-  return size <= REMEMBERED_FILE_BYTES ? size : 0;
 }

@@ -52,20 +52,31 @@ export function addMark(marks: Marks, path: string, mark: number): void {
   if ((marks.get(path) ?? 0) < mark && !isCovered(marks, path)) marks.set(path, mark);
 }
 
+/** Throws if the tools could not handle an entry with this path. */
+export function checkLength(path: string): void {
+  if (path.length <= ROUND_PATH_BYTES) return;
+  const problem = `the path ${JSON.stringify(shownPath(path))} has over ${ROUND_PATH_BYTES} bytes`;
+  throw new Error(`${problem}: shorten or delete it`);
+}
+
 /** Watches volumes. */
 export class Feed {
   /** See `PassReport.gap`. It is never cleared. */
   gap: PassReport["gap"];
+  /** The marks beyond which it gives up. Those from a comparison raise it: a retry finds them too. */
+  maxMarks: number = MARKED_PATHS;
   /** The files that a writer has closed. It may have written them through a mapping. */
   readonly closed: Set<string> = new Set();
   /** When each file was created that is still open. Its writer may have mapped it. */
   readonly created: Map<string, number> = new Map();
   /** All names of each file that has several, by each of those. */
-  readonly links: Map<string, readonly string[]> = new Map();
+  readonly links: Map<string, ReadonlySet<string>> = new Map();
   readonly #inotify = new Inotify();
   readonly #directories: ReadonlyMap<string, string>;
   readonly #watched = new Map<number, string>();
   #marks: Marks = new Map();
+  /** The values of `links` whose names are all marked. */
+  readonly #markedLinks = new Set<ReadonlySet<string>>();
   #isDue = false;
   /** The deletions of files that the standby has, and the time of the last. */
   #deleted = { count: 0, at: 0 };
@@ -76,16 +87,16 @@ export class Feed {
     this.#directories = new Map(Object.entries(directories).map(([k, v]) => [k, asBytes(v)]));
     for (const volume of this.volumes) this.watch(volume);
     const seen = new Set<number>();
-    const linked = new Map<number, string[]>();
+    const linked = new Map<number, Set<string>>();
     this.walk((path, { type, inode }) => {
       if (type === "directory") this.watch(path);
-      else if (seen.has(Number(inode))) linked.set(Number(inode), []);
+      else if (seen.has(Number(inode))) linked.set(Number(inode), new Set());
       else seen.add(Number(inode));
     });
     if (linked.size === 0) return;
     this.walk((path, { inode }) => {
       const names = linked.get(Number(inode));
-      if (names?.push(path)) this.links.set(path, names);
+      if (names?.add(path)) this.links.set(path, names);
     });
   }
 
@@ -106,10 +117,6 @@ export class Feed {
 
   /** Where a path is on the disk. */
   locate(path: string): string {
-    if (path.length > ROUND_PATH_BYTES) {
-      const problem = `the path ${JSON.stringify(shownPath(path))} has over ${ROUND_PATH_BYTES}`;
-      throw new Error(`${problem} bytes: shorten or delete it`);
-    }
     const volume = volumeOf(path);
     return this.#directories.get(volume) + path.slice(volume.length);
   }
@@ -127,6 +134,7 @@ export class Feed {
     for (let directory; (directory = directories.pop()) !== undefined;) {
       for (const child of childrenOf(this.locate(directory))) {
         const path = `${directory}/${child.name}`;
+        checkLength(path);
         visit(path, child);
         if (child.type === "directory") directories.push(path);
       }
@@ -149,12 +157,13 @@ export class Feed {
   take(): Marks {
     const marks = this.#marks;
     this.#marks = new Map();
+    this.#markedLinks.clear();
     this.#isDue = false;
     this.#deleted.count = 0;
     return marks;
   }
 
-  /** The barrier: afterwards, every change whose system call has returned is marked. See `Inotify`. */
+  /** Marks every change whose system call has returned. Returns the bytes of their events. */
   drain(): number {
     return this.#inotify.drain((watch, mask, name) => {
       const directory = this.#watched.get(watch);
@@ -185,8 +194,12 @@ export class Feed {
   #note(path: string, name: string, mask: number): void {
     if (mask & (CLOSE_WRITE | DELETE | MOVED_FROM)) this.created.delete(path);
     // An event names one link, which may be gone before a pass can look for the others.
+    const names = this.links.get(path);
     if (mask === DELETE) this.links.delete(path);
-    else for (const other of this.links.get(path) ?? []) this.mark(other, CHANGED);
+    else if (names && !this.#markedLinks.has(names)) {
+      this.#markedLinks.add(names);
+      for (const other of names) this.mark(other, CHANGED);
+    }
     const isLog = LOG.test(name);
     if (mask === CREATE && !isLog) this.created.set(path, Date.now());
     if (mask === DELETE && !this.#marks.has(path)) {
@@ -196,6 +209,6 @@ export class Feed {
     else if (isLog && mask & (MODIFY | CLOSE_WRITE)) this.mark(path, LOGGED);
     else if (mask !== CLOSE_WRITE) this.mark(path, CHANGED);
     else if (!this.has(path)) this.closed.add(path);
-    if (this.#marks.size > MARKED_PATHS) this.gap = "overflow";
+    if (this.#marks.size > this.maxMarks) this.gap = "overflow";
   }
 }

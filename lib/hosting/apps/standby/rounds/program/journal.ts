@@ -28,6 +28,8 @@ export async function replay(apply: Apply): Promise<unknown> {
   for (const name of [PREVIOUS, CURRENT]) {
     using file = OpenFile.read(name);
     if (file === undefined) continue;
+    // After a crash of the process, a power cut could still take a record that is half applied.
+    await file.sync();
     const { end, round = last } = findLastCommit(file);
     await applyRange(file, 0, end, apply);
     last = round;

@@ -1,6 +1,15 @@
 /** One pass over the marked paths of the volumes, which turns them into patches. */
 import { type BlockHasher, type KnownBlocks, readBlocks, type SentFiles } from "./blocks.ts";
-import { addMark, CHANGED, type Feed, isCovered, LOGGED, type Marks, REPLACED } from "./feed.ts";
+import {
+  addMark,
+  CHANGED,
+  checkLength,
+  type Feed,
+  isCovered,
+  LOGGED,
+  type Marks,
+  REPLACED,
+} from "./feed.ts";
 import { childrenOf, OpenFile, readLink, type Status, statusOf } from "./libc.ts";
 import { BLOCK_BYTES, PIECE_BYTES, REMEMBERED_FILE_BYTES } from "./limits.ts";
 import { type BlockHashes, type LargeFile, parentOf, type Patch, volumeOf } from "./messages.ts";
@@ -37,7 +46,7 @@ export class Pass {
   readonly #lacking = new Set<string>();
   readonly #isDirectory = new Map<string, boolean>([["", true]]);
   /** The names that were sent of each inode with several, and how many it has. */
-  readonly #linked = new Map<string, { readonly paths: string[]; readonly links: number }>();
+  readonly #linked = new Map<string, { readonly paths: Set<string>; readonly links: number }>();
 
   constructor(context: PassContext) {
     this.#context = context;
@@ -98,6 +107,7 @@ export class Pass {
     if (status?.type === undefined || (isLink && target === undefined)) {
       return mark === NEW ? undefined : await this.#begin({ op: "remove", path });
     }
+    checkLength(path);
     if (status.type === "directory") return await this.#sendDirectory(path, status, mark);
     const others = status.links > 1
       ? this.#linked.get(keyOf(path, status.inode))?.paths
@@ -178,16 +188,16 @@ export class Pass {
     return count;
   }
 
-  async #sendLink(path: string, paths: string[]): Promise<void> {
-    if (paths.includes(path)) return;
-    paths.push(path);
-    await this.#begin({ op: "link", path, target: paths[0] as string });
+  async #sendLink(path: string, paths: Set<string>): Promise<void> {
+    if (paths.has(path)) return;
+    const [target = path] = paths.add(path);
+    await this.#begin({ op: "link", path, target });
   }
 
   /** An event names only one link of a file, so this looks for the others. */
   async #sendOtherLinks(): Promise<void> {
-    if (this.#linked.values().every(({ paths, links }) => paths.length >= links)) return;
-    const found: [path: string, others: string[]][] = [];
+    if (this.#linked.values().every(({ paths, links }) => paths.size >= links)) return;
+    const found: [path: string, others: Set<string>][] = [];
     this.#context.feed.walk((path, { inode, type }) => {
       const others = type === "directory" ? undefined : this.#linked.get(keyOf(path, inode))?.paths;
       if (others) found.push([path, others]);
@@ -211,7 +221,7 @@ export class Pass {
     { mode, uid, gid, mtime, type, inode, links }: Status,
   ): Promise<void> {
     if (type !== "directory" && links > 1) {
-      this.#linked.set(keyOf(path, inode), { paths: [path], links });
+      this.#linked.set(keyOf(path, inode), { paths: new Set([path]), links });
     }
     await this.#context.emit({ op: "attributes", path, mode, uid, gid, mtime });
   }

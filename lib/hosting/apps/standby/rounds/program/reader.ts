@@ -77,11 +77,12 @@ export class Reader {
       if (isKnown) continue;
       sent.delete(path);
       feed.mark(path, CHANGED);
+      feed.maxMarks++;
     }
     if (feed.isDue) this.#tellOfChange();
   }
 
-  /** Has the next round read the logs whole of which rounds have read only the end, up to a size. */
+  /** Rounds read only the end of a log. This has the next read all of it, up to a size. */
   verifyLogs(maxBytes: number): void {
     const { feed, sent, unverified } = this.#context;
     for (const path of unverified) {

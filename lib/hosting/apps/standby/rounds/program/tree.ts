@@ -63,6 +63,11 @@ export class Tree implements Disposable {
     return file ? await hasher.hashFile(file) : null;
   }
 
+  /** Whether a path exists. It may follow links, so it serves only estimates. */
+  has(path: string): boolean {
+    return statusOf(this.#locate(path)) !== undefined;
+  }
+
   /** Counts the files with contents at or below a path, up to a limit. */
   countFiles(path: string, limit = Infinity): number {
     const count = (place: string, status: Status | undefined, limit: number): number => {
@@ -93,7 +98,7 @@ export class Tree implements Disposable {
 
   #locate(path: string): string {
     const { tree, volumes } = this.#options;
-    if (volumes.includes(volumeOf(path)) && !/\/\.{0,2}(\/|$)|\0/.test(path)) {
+    if (volumes.includes(volumeOf(path)) && !/\/\.{0,2}(\/|$)|\0|[\u0100-\uffff]/.test(path)) {
       return `${tree}/${path}`;
     }
     throw new Error("the holder has sent a path outside the volumes");

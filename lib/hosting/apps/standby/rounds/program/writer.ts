@@ -16,6 +16,8 @@ export class Writer {
   #journal: Journal | undefined;
   /** How many files with contents the open record deletes or empties in each volume, at most. */
   readonly #lost = new Map<string, number>();
+  /** How many entries it creates, at most. */
+  #created = 0;
 
   constructor(options: TreeOptions) {
     this.#tree = new Tree(options);
@@ -35,22 +37,18 @@ export class Writer {
     using journal = this.#journal;
     this.#journal = undefined;
     this.#lost.clear();
+    this.#created = 0;
     await journal?.applyOpen(this.#apply);
   }
 
-  /** Takes a piece of the stream of patches. */
-  async take(bytes: Uint8Array): Promise<void> {
+  /** Takes a piece of the stream of patches. Returns how many entries the open record creates. */
+  async take(bytes: Uint8Array): Promise<number> {
     this.#journal?.append(bytes);
     for (const frame of this.#split(bytes)) {
-      const { message: patch } = frame;
       if (this.#journal === undefined) await this.#apply(frame);
-      else if (
-        patch.op === "remove" || patch.op === "link" || (patch.op === "file" && patch.size === 0)
-      ) {
-        const volume = volumeOf(patch.path);
-        this.#lost.set(volume, (this.#lost.get(volume) ?? 0) + this.#tree.countFiles(patch.path));
-      }
+      else this.#count(frame.message);
     }
+    return this.#created;
   }
 
   /** The hashes of a file, without the open record. */
@@ -65,6 +63,7 @@ export class Writer {
       if (lost > 0 && this.#tree.countFiles(volume, enough) < enough) return false;
     }
     this.#lost.clear();
+    this.#created = 0;
     await this.#journal?.commit(round, this.#apply);
     return true;
   }
@@ -78,5 +77,13 @@ export class Writer {
   async sync(): Promise<void> {
     await this.#journal?.idle();
     await syncStore();
+  }
+
+  #count(patch: Patch): void {
+    const { op, path } = patch;
+    if (op === "attributes" && !this.#tree.has(path)) this.#created++;
+    if (op !== "remove" && op !== "link" && (op !== "file" || patch.size > 0)) return;
+    const volume = volumeOf(path);
+    this.#lost.set(volume, (this.#lost.get(volume) ?? 0) + this.#tree.countFiles(path));
   }
 }
