@@ -98,8 +98,8 @@ export class Channel implements Disposable {
   }
 
   /** Sends data for the next message. */
-  async sendData(pieces: readonly Uint8Array[]): Promise<void> {
-    for (const piece of pieces.values().flatMap(base64Pieces)) await this.send(piece);
+  async sendData(bytes: Uint8Array): Promise<void> {
+    for (const piece of base64Pieces(bytes)) await this.send(piece);
   }
 
   /** Returns the next message, after passing its data to `take`. */

@@ -5,7 +5,7 @@
  */
 import { formatMebibytes } from "../../../../base/core/mod.ts";
 import type { RoundDependencies } from "./round.ts";
-import type { Shell } from "./shell.ts";
+import { run, type Sandbox } from "./shell.ts";
 
 /** The file that describes the complete round. */
 export const RECORD = "round.json";
@@ -19,29 +19,30 @@ export class DiskFull extends Error {
 }
 
 /**
- * Deletes all in the shell's directory but `RECORD` and the trees `kept`. `FileSystem.remove` would
+ * Deletes all in the sandbox's directory but `RECORD` and the trees `kept`. `FileSystem.remove` would
  * not do: it may change the modes of files, which other trees and promoted volumes share.
  */
-export async function sweep(shell: Shell, kept: readonly number[]): Promise<void> {
+export async function sweep(sandbox: Sandbox, kept: readonly number[]): Promise<void> {
   const skip = `case $name in ${[RECORD, ...kept].join("|")}) continue; esac`;
   const unlock = `find "$name" -type d ! -perm -700 -exec chmod u+rwx {} ';'`;
   // A draft that is half deleted must not be resumed, or its missing files would be sent again.
   const rename = `mv -T "$name" deleted && name=deleted`;
   const remove = `rm -rf "$name" || { ${unlock}; rm -rf "$name"; }`;
-  await shell.attempt(`for name in *; do ${skip}; ${rename}; ${remove}; done`);
+  const loop = `for name in *; do ${skip}; ${rename}; ${remove}; done`;
+  await run(sandbox, "delete old files on the standby", `${loop}; :`);
 }
 
 /**
  * Creates a draft, unless it exists. It starts as hard links to the complete round, the tree before
  * it, so its files are only ever replaced or deleted.
  */
-export async function prepareDraft(shell: Shell, tree: number): Promise<void> {
-  await sweep(shell, [tree - 1, tree]);
+export async function prepareDraft(sandbox: Sandbox, tree: number): Promise<void> {
+  await sweep(sandbox, [tree - 1, tree]);
   const link = `{ [ ! -d ${tree - 1} ] || cp -alT ${tree - 1} linking; }`;
   const create = `${link} && mkdir -p linking && mv -T linking ${tree}`;
   // On a read-only disk, this fails before the holder pauses its programs.
   const resume = `if [ -d ${tree} ]; then touch ${tree}; else ${create}; fi`;
-  await shell.run("begin a round on the standby", resume);
+  await run(sandbox, "begin a round on the standby", resume);
 }
 
 /** Throws unless that many bytes and new entries fit on the standby's disk. */

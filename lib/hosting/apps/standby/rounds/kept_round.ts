@@ -6,7 +6,7 @@
 import { EMPTIED_PERCENT } from "./limits.ts";
 import { type Entry, listTree } from "./listing.ts";
 import { EMPTIED_FILES, volumeOf } from "./program/mod.ts";
-import { failure, type Shell } from "./shell.ts";
+import { attempt, failure, type Sandbox } from "./shell.ts";
 
 /** The directory of the store in which the copies are made. */
 export const KEPT = "kept";
@@ -42,9 +42,9 @@ export class FileCounts {
 }
 
 /** Counts the files of a tree. */
-export async function countFiles(shell: Shell, tree: number): Promise<FileCounts> {
+export async function countFiles(sandbox: Sandbox, tree: number): Promise<FileCounts> {
   const counts = new FileCounts();
-  await listTree(shell, String(tree), (entry) => counts.add(entry));
+  await listTree(sandbox, String(tree), (entry) => counts.add(entry));
   return counts;
 }
 
@@ -56,7 +56,7 @@ export async function countFiles(shell: Shell, tree: number): Promise<FileCounts
  * makes no copy that would take the disk space that they need.
  */
 export async function copyToKept(
-  shell: Shell,
+  sandbox: Sandbox,
   tree: number,
   name: string,
   roomBytes: number,
@@ -64,23 +64,24 @@ export async function copyToKept(
   const from = `${tree}/${name}`;
   const to = `${KEPT}/${name}`;
   let bytes = 0;
-  await listTree(shell, from, (entry) => bytes += entry.isLinked ? entry.bytes : 0);
+  await listTree(sandbox, from, (entry) => bytes += entry.isLinked ? entry.bytes : 0);
   if (2 * bytes > roomBytes) return "they would take over half of its free space";
   const link = `find . ! -type d -links 1 -exec cp -Pl --parents -t "$OLDPWD/${to}" {} +`;
   // tar adds files to these directories, and then restores their modes. It would leave an inherited
   // setgid bit on a new directory with the mode 700.
   const open = "! -perm -700 -exec chmod u+rwx {} ';'";
   const unlock = `find ${to} -type d '(' ${open} , -perm -2000 -exec chmod g-s {} + ')'`;
-  const choose = `find . '(' -type d -o -links +1 ')' -print0 >"$tmp/copied"`;
-  const owners = shell.hasImageUsers ? " --numeric-owner --same-owner" : "";
+  const choose = `find . '(' -type d -o -links +1 ')' -print0 >"$tmp/.copied"`;
+  const owners = sandbox.hasImageUsers ? " --numeric-owner --same-owner" : "";
   const copy = `{ tar -C ${from} -cSf - -b 128 --format=pax --no-recursion${owners} --null` +
-    ` -T "$tmp/copied" || : >"$tmp/failed"; } | tar -C ${to} -xpf - -b 128${owners}` +
-    ` --delay-directory-restore --warning=none && [ ! -e "$tmp/failed" ]`;
-  const outcome = await shell.attempt(
-    `rm -f "$tmp/failed"; mkdir -p ${to} && (cd ${from} && ${choose} && ${link}) && ${unlock}` +
+    ` -T "$tmp/.copied" || : >"$tmp/.failed"; } | tar -C ${to} -xpf - -b 128${owners}` +
+    ` --delay-directory-restore --warning=none && [ ! -e "$tmp/.failed" ]`;
+  const outcome = await attempt(
+    sandbox,
+    `tmp=$PWD/${KEPT}; rm -f "$tmp/.failed"; mkdir -p ${to} && (cd ${from} && ${choose} && ${link}) && ${unlock}` +
       ` && ${copy} && sync -f .`,
   );
   if (outcome.status === 0) return undefined;
-  await shell.attempt(`${unlock}; rm -rf ${to}`);
+  await attempt(sandbox, `${unlock}; rm -rf ${to}`);
   return failure("copy them", outcome).message;
 }

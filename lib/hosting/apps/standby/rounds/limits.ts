@@ -3,8 +3,6 @@
  * series of *passes* over the changes. If files keep changing, the programs *pause* for the last.
  */
 
-/** Paths that are encoded in one turn of the event loop: a few milliseconds. */
-export const ENTRIES_PER_TURN = 10_000;
 /** Bytes of the paths that one request deletes: four times what a holder of 0.8.0 can have. */
 export const REMOVED_NAME_BYTES = 134_217_728;
 /** Milliseconds of passes that do not get shorter, until a pause is cheaper than more of them. */

@@ -1,5 +1,5 @@
 /** Lists the standby's files with `find`. A path has a character per byte. */
-import type { Ownership, Shell } from "./shell.ts";
+import { type Ownership, run, type Sandbox } from "./shell.ts";
 
 /** A file, directory, symbolic link or FIFO. */
 export interface Entry {
@@ -39,11 +39,11 @@ export function parseEntry(record: string): Entry {
 
 /** Passes on each entry below a directory. */
 export function listTree(
-  shell: Shell,
+  sandbox: Sandbox,
   directory: string,
   take: (entry: Entry) => unknown,
 ): Promise<void> {
-  return shell.run("list the standby's files", listCommand(directory, shell), {
+  return run(sandbox, "list the standby's files", listCommand(directory, sandbox), {
     output: (records) => records.map(parseEntry).forEach(take),
   });
 }

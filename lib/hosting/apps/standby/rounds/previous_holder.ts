@@ -2,6 +2,7 @@
  * Serves one round of a holder that runs 0.8.0, which changes a draft with rsync. Only a rolling
  * upgrade needs this file and `previous_standby.ts`.
  */
+import { Buffer } from "node:buffer";
 import { sleep } from "../../../../base/core/mod.ts";
 import type { Channel } from "./channel.ts";
 import { checkRoom, DiskFull, isOutOfSpace, prepareDraft } from "./draft.ts";
@@ -9,7 +10,7 @@ import { REMOVED_NAME_BYTES, ROOM_CHECK_MS } from "./limits.ts";
 import { type Entry, listCommand, listTree } from "./listing.ts";
 import type { IncomingRound } from "./round.ts";
 import { runServer } from "./rsync.ts";
-import { encodeRecords, type Sandbox, Shell } from "./shell.ts";
+import { attempt, encodeRecords, run, type Sandbox } from "./shell.ts";
 import type { Stored, StoreDirectory } from "./store_directory.ts";
 
 /**
@@ -62,21 +63,20 @@ export async function serveRsyncRound(
   { store, stored, incoming, channel, stamped }: RsyncRound,
   first: RsyncRequest,
 ): Promise<void> {
-  const { signal } = channel;
   const { hasImageUsers } = stored;
   const tree = stored.tree + 1;
+  const sandbox = store.sandbox(hasImageUsers, channel.signal);
   // With only the draft in the sandbox, no symbolic link can lead to the complete round.
-  const confined = { ...store.dependencies, directory: store.path(tree), hasImageUsers, signal };
-  await using shell = store.shell(hasImageUsers, signal);
+  const confined = { ...sandbox, directory: store.path(tree) };
   let request = first;
   let data: Uint8Array[] = [];
   stamped(request.stamp);
-  if (request.op !== "commit") await prepareDraft(shell, tree);
+  if (request.op !== "commit") await prepareDraft(sandbox, tree);
   while (request.op !== "commit") {
-    if (request.op === "remove") await remove(confined, data);
+    if (request.op === "remove") await remove(confined, Buffer.concat(data));
     else if (request.op === "rsync") await receiveFiles(confined, channel, request.bytes);
     else if (request.op === "list") {
-      await shell.run("list the standby's files", listCommand(tree, shell), {
+      await run(sandbox, "list the standby's files", listCommand(tree, sandbox), {
         output: (records) => channel.sendData(encodeRecords(records)),
       });
     }
@@ -96,25 +96,21 @@ export async function serveRsyncRound(
   if (digest === null) await store.save({ tree: stored.tree, round, hasImageUsers });
   else {
     let found = 0;
-    await listTree(shell, String(tree), (entry) => found = addToDigest(found, entry));
+    await listTree(sandbox, String(tree), (entry) => found = addToDigest(found, entry));
     if (found !== digest) {
       const problem = "the standby's files differ from those that were sent";
       throw new Error(`${problem}: the next round repairs them`);
     }
-    await store.commitDraft(shell, incoming, { tree, round, hasImageUsers }, {
-      followsCrash,
-      signal,
-    });
+    await store.commitDraft(sandbox, incoming, { tree, round, hasImageUsers }, followsCrash);
   }
   incoming.committed?.();
   await channel.send({});
 }
 
-async function remove(draft: Sandbox, input: readonly Uint8Array[]): Promise<void> {
-  await using shell = new Shell(draft);
-  if ((await shell.attempt(REMOVE, { input })).status === 0) return;
-  await shell.attempt(UNLOCK_PARENTS, { input });
-  await shell.run("delete files on the standby", REMOVE, { input });
+async function remove(draft: Sandbox, input: Uint8Array): Promise<void> {
+  if ((await attempt(draft, REMOVE, { input })).status === 0) return;
+  await attempt(draft, UNLOCK_PARENTS, { input });
+  await run(draft, "delete files on the standby", REMOVE, { input });
 }
 
 /** Runs rsync for about that many bytes, and stops it before it fills the disk. */

@@ -9,7 +9,7 @@ import { addToDigest, type Stamp } from "./previous_holder.ts";
 import { frameSplitter, type Patch } from "./program/mod.ts";
 import type { RemoteCopy } from "./remote_copy.ts";
 import { attributeFlags, CLIENT, compare, type Comparison, relay, VANISHED } from "./rsync.ts";
-import { encodeRecords, failure, recordSplitter, type Sandbox, sizeOf } from "./shell.ts";
+import { encodeRecords, failure, recordSplitter, type Sandbox } from "./shell.ts";
 
 /** Where the holder's sandboxes have the volumes, read-only. */
 export const LIVE = "/run/volumes";
@@ -63,7 +63,7 @@ export class RsyncCopy implements RemoteCopy {
     this.#removed.clear();
     this.#sent.clear();
     const flags = [...REPLACE, ...attributeFlags(this.#sandbox), "--files-from=/tmp/paths"];
-    const args = [String(sizeOf(input)), LIVE, ...flags, ".", "standby:."];
+    const args = [String(input.length), LIVE, ...flags, ".", "standby:."];
     await this.#request({ op: "rsync", bytes: 0 });
     const outcomes = await relay(this.#sandbox, this.#channel, [CLIENT_WITH_PATHS, ...args], {
       input,

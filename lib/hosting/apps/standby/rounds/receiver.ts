@@ -92,7 +92,7 @@ export class Receiver implements AsyncDisposable {
 
   async #sendHashes({ path, key }: Request & { op: "hashes" }): Promise<void> {
     const hashes = await this.#channel.wait(this.#writer.call("hashes", path, key));
-    await this.#channel.sendData([new TextEncoder().encode(JSON.stringify(hashes))]);
+    await this.#channel.sendData(new TextEncoder().encode(JSON.stringify(hashes)));
   }
 
   async #commit({ number, sender, capturedAt, followsCrash }: Commit): Promise<void> {
@@ -110,8 +110,8 @@ export class Receiver implements AsyncDisposable {
     else {
       if (this.stored.hasJournal) await this.#openDraft();
       const committed = { ...this.stored, ...next, tree: this.stored.tree + 1 };
-      await using shell = this.#store.shell(committed.hasImageUsers, signal);
-      await this.#store.commitDraft(shell, incoming, committed, { followsCrash, signal });
+      const sandbox = this.#store.sandbox(committed.hasImageUsers, signal);
+      await this.#store.commitDraft(sandbox, incoming, committed, followsCrash);
       this.stored = committed;
       await this.#openJournal();
     }
@@ -139,8 +139,7 @@ export class Receiver implements AsyncDisposable {
   async #openDraft(): Promise<void> {
     await this.#closeJournal();
     const { tree, hasImageUsers } = this.stored;
-    await using shell = this.#store.shell(hasImageUsers, this.#channel.signal);
-    await prepareDraft(shell, tree + 1);
+    await prepareDraft(this.#store.sandbox(hasImageUsers, this.#channel.signal), tree + 1);
     const volumes = Object.keys(this.#incoming.volumes);
     await this.#writer.call("openDraft", { tree: tree + 1, hasImageUsers, volumes });
   }
@@ -153,8 +152,7 @@ export class Receiver implements AsyncDisposable {
       const directory = this.#store.path(
         hasJournal || !this.#store.has(tree + 1) ? tree : tree + 1,
       );
-      const { signal } = side;
-      await runServer({ ...this.#store.dependencies, directory, hasImageUsers, signal }, side);
+      await runServer({ ...this.#store.sandbox(hasImageUsers, side.signal), directory }, side);
     }
   }
 }
@@ -165,6 +163,6 @@ function startWriter(
   { tree, hasImageUsers }: Stored,
   volumes: readonly string[],
 ): ProgramProcess<Writer> {
-  const sandbox = { ...store.dependencies, hasImageUsers, signal: new AbortController().signal };
+  const sandbox = store.sandbox(hasImageUsers);
   return new ProgramProcess(sandbox, "writer", { tree, hasImageUsers, volumes });
 }

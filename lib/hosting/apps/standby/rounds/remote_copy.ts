@@ -32,7 +32,7 @@ export async function openRemoteCopy(channel: Channel, sandbox: Sandbox): Promis
       await side.send({});
       await compare(sandbox, side, comparison);
     },
-    takePatches: (bytes) => channel.sendData([bytes]),
+    takePatches: (bytes) => channel.sendData(bytes),
     async hashes(path, key) {
       const pieces: Uint8Array[] = [];
       await channel.send({ op: "hashes", path, key });

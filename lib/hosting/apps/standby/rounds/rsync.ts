@@ -72,11 +72,11 @@ export async function relay(
   sandbox: Sandbox,
   channel: Channel,
   command: readonly [string, ...string[]],
-  { input = [], sift }: { input?: Uint8Array[]; sift?: (text: string) => string } = {},
+  { input, sift }: { input?: Uint8Array; sift?: (text: string) => string } = {},
 ): Promise<[Outcome, Outcome]> {
-  const output = (bytes: Uint8Array) => channel.sendData([bytes]);
+  const output = (bytes: Uint8Array) => channel.sendData(bytes);
   await using script = await startScript(sandbox, command, output, sift);
-  for (const bytes of input) await script.write(bytes);
+  if (input) await script.write(input);
   const report = async () => {
     const outcome = await script.ended;
     await channel.send(outcome);

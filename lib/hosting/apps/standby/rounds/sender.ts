@@ -157,6 +157,8 @@ export class RoundSender {
     this.#checkGap(gap, order, known === undefined);
     if (known !== undefined) return false;
     await (greeting.isEmpty ? volumes.reader.call("markAll") : volumes.compare(copy, true));
+    // No round sends what the standby already has, but the holder may not have synced it.
+    if (order.fence && !greeting.isEmpty) await volumes.reader.call("syncAll");
     if (greeting.hasRound) this.#base = greeting.base;
     return true;
   }

@@ -9,7 +9,7 @@ import {
   type ProcessPriority,
   type RunningCommand,
 } from "../../../../base/core/mod.ts";
-import { ENTRIES_PER_TURN, ROUND_STALL_MS, TOOL_ERROR_BYTES } from "./limits.ts";
+import { ROUND_STALL_MS, TOOL_ERROR_BYTES } from "./limits.ts";
 import type { RoundDependencies } from "./round.ts";
 
 /**
@@ -46,25 +46,6 @@ export interface Script extends Pick<RunningCommand, "end">, AsyncDisposable {
 const IGNORING_MODES = `own="unshare --map-current-user --keep-caps"
 $own true 2>/dev/null || own=
 exec $own "$@"`;
-
-/** Starts the last record of a command's output. No record of a listing starts with it. */
-const END = "=";
-
-/**
- * Reads a line with a size and a command, and then that much input for the command. dd joins small
- * writes, since each read costs the node a buffer and a turn of its event loop.
- */
-const COMMAND_LOOP = `tmp=$(mktemp -d) || exit
-trap 'rm -rf "$tmp"' EXIT; trap exit TERM
-while read -r bytes command; do
-  head -c "$bytes" >"$tmp/input" || exit
-  {
-    (eval "$command") <"$tmp/input" 2>"$tmp/errors"
-    printf '\\0${END}%3d' $?
-    [ ! -s "$tmp/errors" ] || head -c ${TOOL_ERROR_BYTES} "$tmp/errors"
-    printf '\\0'
-  } | dd bs=65536 iflag=fullblock status=none || exit
-done`;
 
 /**
  * Starts a shell script, which is followed by its arguments.
@@ -116,69 +97,39 @@ export async function startScript(
 
 /** The input and output of a command. */
 interface CommandStreams {
-  readonly input?: readonly Uint8Array[];
+  readonly input?: Uint8Array;
   /** Takes the next few of the NUL-terminated records that it prints. */
   readonly output?: (records: string[]) => Promise<void> | void;
 }
 
-/** Runs one command at a time in the same sandbox, so that only the first waits for its start. */
-export class Shell implements AsyncDisposable, Ownership {
-  readonly hasImageUsers: boolean | undefined;
-  readonly #sandbox: Sandbox;
-  readonly #split = recordSplitter();
-  #script: Promise<Script> | undefined;
-  #running: PromiseWithResolvers<Outcome> & CommandStreams | undefined;
+/** Runs a shell command to its end. */
+export async function attempt(
+  sandbox: Sandbox,
+  command: string,
+  { input, output }: CommandStreams = {},
+): Promise<Outcome> {
+  const { promise, resolve, reject } = Promise.withResolvers<Outcome>();
+  const split = recordSplitter();
+  const take = (bytes: Uint8Array) => Promise.try(() => output?.(split(bytes))).catch(reject);
+  await using script = await startScript(sandbox, [command], take);
+  const hang = () => reject(new Error("a tool hangs: check the disk"));
+  const stall = sandbox.ports.clock.setTimer(ROUND_STALL_MS, hang);
+  script.ended.then(resolve, reject);
+  if (input) void script.write(input).then(script.end);
+  const outcome = await promise.finally(() => stall.cancel());
+  sandbox.signal.throwIfAborted();
+  return outcome;
+}
 
-  constructor(sandbox: Sandbox) {
-    this.hasImageUsers = sandbox.hasImageUsers;
-    this.#sandbox = sandbox;
-  }
-
-  /** Runs a command of one line. If this throws, the shell can only be disposed of. */
-  async attempt(command: string, streams: CommandStreams = {}): Promise<Outcome> {
-    const { ports, signal } = this.#sandbox;
-    const { input = [] } = streams;
-    this.#script ??= startScript(this.#sandbox, [COMMAND_LOOP], (bytes) => this.#read(bytes));
-    const script = await this.#script;
-    const running = { ...Promise.withResolvers<Outcome>(), ...streams };
-    this.#running = running;
-    script.ended.then(
-      (outcome) => running.reject(signal.reason ?? failure("run a sandbox", outcome)),
-      running.reject,
-    );
-    const stall = ports.clock.setTimer(
-      ROUND_STALL_MS,
-      () => running.reject(new Error("a tool hangs: check the disk")),
-    );
-    for (const bytes of [Buffer.from(`${sizeOf(input)} ${command}\n`), ...input]) {
-      void script.write(bytes);
-    }
-    return await running.promise.finally(() => stall.cancel());
-  }
-
-  /** Like `attempt`, but throws "cannot PURPOSE" unless the command succeeds. */
-  async run(purpose: string, command: string, streams?: CommandStreams): Promise<void> {
-    const outcome = await this.attempt(command, streams);
-    if (outcome.status !== 0) throw failure(purpose, outcome);
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.#script?.then((script) => script[Symbol.asyncDispose](), () => {});
-  }
-
-  async #read(bytes: Uint8Array): Promise<void> {
-    const records = this.#split(bytes);
-    const last = records.at(-1)?.startsWith(END) ? records.pop() : undefined;
-    try {
-      await this.#running?.output?.(records);
-    } catch (error) {
-      this.#running?.reject(error);
-      throw error;
-    }
-    if (last) {
-      this.#running?.resolve({ status: Number(last.slice(1, 4)), errors: textOf(last.slice(4)) });
-    }
-  }
+/** Like `attempt`, but throws "cannot PURPOSE" unless the command succeeds. */
+export async function run(
+  sandbox: Sandbox,
+  purpose: string,
+  command: string,
+  streams?: CommandStreams,
+): Promise<void> {
+  const outcome = await attempt(sandbox, command, streams);
+  if (outcome.status !== 0) throw failure(purpose, outcome);
 }
 
 /** The error for a tool that has failed. */
@@ -206,21 +157,6 @@ export function recordSplitter(): (bytes: Uint8Array) => string[] {
 }
 
 /** The reverse of {@linkcode recordSplitter}. */
-export function encodeRecords(records: Iterable<string>): Uint8Array[] {
-  const all = [...records];
-  const pieces = [];
-  for (let at = 0; at < all.length; at += ENTRIES_PER_TURN) {
-    pieces.push(Buffer.from(`${all.slice(at, at + ENTRIES_PER_TURN).join("\0")}\0`, "latin1"));
-  }
-  return pieces;
-}
-
-/** The bytes in all pieces. */
-export function sizeOf(pieces: readonly Uint8Array[]): number {
-  return pieces.reduce((sum, piece) => sum + piece.length, 0);
-}
-
-/** Decodes a byte string for people. */
-function textOf(bytes: string): string {
-  return Buffer.from(bytes, "latin1").toString();
+export function encodeRecords(records: Iterable<string>): Uint8Array {
+  return Buffer.from([...records, ""].join("\0"), "latin1");
 }

@@ -7,6 +7,7 @@ import { DiskFull, isOutOfSpace, RECORD } from "./draft.ts";
 import { type RsyncRequest, serveRsyncRound, type Stamp } from "./previous_holder.ts";
 import { Receiver, recover } from "./receiver.ts";
 import { type IncomingRound, needsPool, type Round, type RoundDependencies } from "./round.ts";
+import { run } from "./shell.ts";
 import { type Stored, StoreDirectory } from "./store_directory.ts";
 
 /** Keeps one complete round. Only `read` may be called during another call. */
@@ -75,8 +76,7 @@ export class RoundStore {
     await store.create();
     await store.create(tree);
     // The programs may not have synced their last writes.
-    await using shell = store.shell(false);
-    await shell.run("sync the standby's files", "sync -f .");
+    await run(store.sandbox(false), "sync the standby's files", "sync -f .");
     await store.save({ tree, round, hasImageUsers: needsPool(round) });
     await store.move(from, store.path(tree, name));
   }

@@ -14,7 +14,7 @@ import { RECORD, sweep } from "./draft.ts";
 import { copyToKept, countFiles, KEPT } from "./kept_round.ts";
 import { ROUND_RECORD_BYTES } from "./limits.ts";
 import type { IncomingRound, KeptVolume, Round, RoundDependencies } from "./round.ts";
-import { Shell } from "./shell.ts";
+import { run, type Sandbox } from "./shell.ts";
 
 /** The versions of this layout. Add one for any change that earlier releases would misread. */
 const FORMAT = 1;
@@ -77,18 +77,18 @@ export class StoreDirectory {
 
   /** Makes the draft `next.tree` the complete round, after keeping what it may destroy. */
   async commitDraft(
-    shell: Shell,
+    sandbox: Sandbox,
     incoming: IncomingRound,
     next: Stored,
-    { followsCrash, signal }: { readonly followsCrash: boolean; readonly signal: AbortSignal },
+    followsCrash: boolean,
   ): Promise<void> {
-    await shell.run("sync the standby's files", "sync -f .");
-    const kept = await this.#copyEndangered(shell, incoming, next.tree - 1, followsCrash);
+    await run(sandbox, "sync the standby's files", "sync -f .");
+    const kept = await this.#copyEndangered(sandbox, incoming, next.tree - 1, followsCrash);
     // The copies have hard links into the old tree, so none leaves until only the commit is left.
-    signal.throwIfAborted();
+    sandbox.signal.throwIfAborted();
     for (const volume of kept) await incoming.keep(volume);
     await this.save(next);
-    await sweep(shell, [next.tree]);
+    await sweep(sandbox, [next.tree]);
   }
 
   /** Deletes the draft and any leftovers. */
@@ -96,8 +96,7 @@ export class StoreDirectory {
     const { files, directory } = this.dependencies;
     const names = await files.list(directory);
     if (names.every((name) => name === RECORD || name === String(tree))) return;
-    await using shell = this.shell(hasImageUsers);
-    await sweep(shell, [tree]);
+    await sweep(this.sandbox(hasImageUsers), [tree]);
   }
 
   /** Renames a directory durably. */
@@ -119,8 +118,9 @@ export class StoreDirectory {
     }
   }
 
-  shell(hasImageUsers: boolean, signal: AbortSignal = new AbortController().signal): Shell {
-    return new Shell({ ...this.dependencies, hasImageUsers, signal });
+  /** A sandbox with the whole store. */
+  sandbox(hasImageUsers: boolean, signal: AbortSignal = new AbortController().signal): Sandbox {
+    return { ...this.dependencies, hasImageUsers, signal };
   }
 
   /** Whether there is such a directory. */
@@ -134,7 +134,7 @@ export class StoreDirectory {
 
   /** Copies each volume of a tree whose data the next tree may destroy. */
   async #copyEndangered(
-    shell: Shell,
+    sandbox: Sandbox,
     { volumes }: IncomingRound,
     tree: number,
     followsCrash: boolean,
@@ -142,13 +142,13 @@ export class StoreDirectory {
     const { files, directory } = this.dependencies;
     const names = Object.keys(volumes).filter((name) => this.has(tree, name));
     if (names.length === 0) return [];
-    const counts = await countFiles(shell, tree);
-    const next = await countFiles(shell, tree + 1);
+    const counts = await countFiles(sandbox, tree);
+    const next = await countFiles(sandbox, tree + 1);
     const kept: KeptVolume[] = [];
     for (const name of names.filter((name) => counts.has(name))) {
       const isEmptied = counts.isEmptiedIn(next, name);
       if (!isEmptied && !followsCrash) continue;
-      const failure = await copyToKept(shell, tree, name, files.room(directory) ?? Infinity);
+      const failure = await copyToKept(sandbox, tree, name, files.room(directory) ?? Infinity);
       const moveTo = (to: string) => this.move(this.path(KEPT, name), to);
       kept.push({ name, cause: isEmptied ? "emptied" : "crash", failure, moveTo });
     }

@@ -1,7 +1,7 @@
 // Rounds that would harm the standby's copy.
 import { Buffer } from "node:buffer";
 import { assertEquals, assertRejects } from "@std/assert";
-import { contentsOf, type Pair, pairTest as test } from "./pair.ts";
+import { breakAtCommit, contentsOf, type Pair, pairTest as test } from "./pair.ts";
 
 const MANY = "mkdir many; seq 40 | split -l 1 - many/";
 
@@ -53,14 +53,16 @@ test("the standby commits nothing that the holder's disk has not synced", async 
     const command = await startCommand(...args);
     const write = (bytes: Uint8Array) => {
       const text = Buffer.from(bytes).toString("latin1");
-      return command.write(Buffer.from(text.replace('"sync"', '"fail"'), "latin1"));
+      // The program lacks such a method, so the call fails.
+      return command.write(Buffer.from(text.replace('"sync', '"fail'), "latin1"));
     };
     return { ...command, write };
   };
   // After a handover, the files of its last round count as the standby's copy.
-  for (const isFinal of [false, true]) {
-    await assertRejects(() => pair.send({ isFinal }), Error, "call");
-  }
+  await assertRejects(() => pair.send({ isFinal: true }), Error, "'call'");
+  // These files are in the draft, so the next round does not send them.
+  await assertRejects(() => pair.send({ fence: undefined, onChunk: breakAtCommit }));
+  await assertRejects(() => pair.send(), Error, "'call'");
   assertEquals(await pair.store.read(), undefined);
 });
 

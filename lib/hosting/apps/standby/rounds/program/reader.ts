@@ -138,10 +138,13 @@ export class Reader {
    * and the next round would take it from the standby too.
    */
   async sync(): Promise<void> {
+    if (this.#unsynced === undefined) await this.syncAll();
+    else await Promise.all(this.#unsynced.values().map((file) => file.sync()));
+  }
+
+  /** Makes the volumes durable. */
+  async syncAll(): Promise<void> {
     const { feed } = this.#context;
-    if (this.#unsynced !== undefined) {
-      return void await Promise.all(this.#unsynced.values().map((file) => file.sync()));
-    }
     for (const volume of feed.volumes) {
       using directory = OpenFile.read(feed.locate(volume));
       await directory?.sync(true);
