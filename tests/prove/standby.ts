@@ -16,8 +16,17 @@
  * also have its owners and modes, which the control `without-owners` breaks. By default it then
  * runs only `FULL_WITH_USERS`, since the protocol is the same. `--only` can name any other.
  *
+ * With `--wait`, the application has a web program whose responses wait for the standby, in place
+ * of Redis, MariaDB and Git. Visitors upload files and commit rows, which it never syncs. Then:
+ *
+ * - no upload is lost that was acknowledged while the standby was in sync. One that is behind never
+ *   takes over by itself, and the alert says what a command has lost;
+ * - by default it runs a seeded sample of `standby/trials.ts`. The controls `without-wait` and
+ *   `without-holder-sync` must lose uploads;
+ * - `--only 'stall-*' --clusters 1` limits what visitors wait for a dead standby or a large upload.
+ *
  *     deno run -A tests/prove/standby.ts [--short | --only NAME,…] [--seed N] [--shard I/N]
- *       [--users] [--clusters N] [--list] [--verbose]
+ *       [--users] [--wait] [--clusters N] [--list] [--verbose]
  *
  * Scenarios mostly wait, so two clusters run side by side unless `--clusters` says otherwise.
  *
@@ -26,7 +35,7 @@
  * on with a new cluster. It exits with 1 if a scenario fails, or does not hit its step in two
  * tries.
  *
- * It needs root, and Debian's bubblewrap, rsync, restic, Git, Redis, MariaDB and PyMySQL.
+ * It needs root, cc, and Debian's bubblewrap, rsync, restic, Git, Redis, MariaDB and PyMySQL.
  * `--users` also needs passt, skopeo and a static BusyBox.
  *
  * @module
@@ -36,17 +45,18 @@ import { parseArgs } from "@std/cli/parse-args";
 import { messageOf, SeededRandom, shuffle } from "../../lib/base/core/mod.ts";
 import { installedMain } from "../../scripts/package/installed.ts";
 import { runChecked } from "./standby/checks.ts";
-import { CONTROLS, editedBundle, OWNER_CONTROLS } from "./standby/controls.ts";
+import { CONTROLS, editedBundle, OWNER_CONTROLS, WAIT_CONTROLS } from "./standby/controls.ts";
 import { NotHit } from "./standby/gates.ts";
 import { LAPTOP, type Scenario, StandbyLab } from "./standby/lab.ts";
 import { MATRIX, sampleMatrix } from "./standby/matrix.ts";
 import { SCENARIOS } from "./standby/scenarios.ts";
+import { STALLS } from "./standby/stalls.ts";
+import { sampleTrials, TRIALS } from "./standby/trials.ts";
 import { NetworkLab } from "./support/network_lab.ts";
 import { flagNumber } from "./support/table.ts";
 
 type Result = "passed" | "FAILED" | "NOT HIT";
 
-const ALL = { ...SCENARIOS, ...MATRIX };
 const SHORT = [
   "slow-copy",
   "unsynced-upload",
@@ -57,11 +67,17 @@ const SHORT = [
   "without-pause",
 ];
 const SHORT_WITH_USERS = ["node-crashes", "paused-node-hangs", "planned", "without-owners"];
+const SHORT_WITH_WAIT = ["trial-sync-failover", "trial-save-return", "without-wait"];
 /** What an image's users change: how files are copied and moved, and how programs are stopped. */
 const FULL_WITH_USERS = [
   ...["planned", "restart-holder-standby", "slow-copy", "half-round-promoted"],
   ...["unsynced-upload", "emptied-volume", "node-*", "paused-*"],
-  ...["round-*-kill-holder", "round-send-kill-standby", "round-commit-kill-standby"],
+  ...[
+    "round-*-kill-holder",
+    "round-replay-kill-standby",
+    "round-send-kill-standby",
+    "round-commit-kill-standby",
+  ],
   ...["round-pause-freeze-holder", "round-send-cut-holder+master"],
   ...["promotion-rename-kill-standby", "move-commit-kill-holder", "restore-stop-kill-holder"],
   "without-*",
@@ -69,10 +85,14 @@ const FULL_WITH_USERS = [
 
 const flags = parseArgs(Deno.args, {
   string: ["only", "shard"],
-  boolean: ["short", "list", "users", "verbose"],
+  boolean: ["short", "list", "users", "wait", "verbose"],
 });
-const controls = { ...CONTROLS, ...flags["users"] ? OWNER_CONTROLS : {} };
+const scenarios = { ...SCENARIOS, ...MATRIX, ...flags["wait"] ? { ...TRIALS, ...STALLS } : {} };
+const controls = flags["wait"]
+  ? WAIT_CONTROLS
+  : { ...CONTROLS, ...flags["users"] ? OWNER_CONTROLS : {} };
 const seed = flagNumber("seed", 1);
+const random = new SeededRandom(seed);
 const { shard, shards } = parseShard();
 const names = selectNames().filter((_, index) => index % shards === shard - 1);
 const clusters = Math.min(flagNumber("clusters", 2), names.length);
@@ -113,13 +133,15 @@ async function attempt(name: string): Promise<Result> {
     return result;
   };
   const control = controls[name];
-  const scenario = ALL[control?.scenario ?? name] as Scenario;
+  const scenario = scenarios[control?.scenario ?? name] as Scenario;
   if (control) await closeLab();
   try {
     if (lab === undefined) {
       lab = new StandbyLab(network, control ? await editedBundle(main, control) : main);
       lab.isVerbose = Boolean(flags["verbose"]);
       lab.hasImageUsers = Boolean(flags["users"]);
+      if (flags["wait"]) lab.wait = !control?.isAsynchronous;
+      lab.random = random;
       await lab.create();
     }
     lab.log(`scenario ${name}`);
@@ -146,17 +168,18 @@ async function closeLab(): Promise<void> {
 }
 
 function selectNames(): string[] {
+  if (flags["short"] && flags["wait"]) return SHORT_WITH_WAIT;
   if (flags["short"]) return flags["users"] ? SHORT_WITH_USERS : SHORT;
   if (flags["only"] !== undefined) return String(flags["only"]).split(",").flatMap(namesLike);
+  if (flags["wait"]) return [...sampleTrials(random), ...Object.keys(controls)];
   if (flags["users"]) return FULL_WITH_USERS.flatMap(namesLike);
-  const random = new SeededRandom(seed);
   const sample = shuffle(random, [...Object.keys(SCENARIOS), ...sampleMatrix(random)]);
   return [...sample, ...Object.keys(controls)];
 }
 
 function namesLike(glob: string): string[] {
   const pattern = new RegExp(`^${glob.replaceAll("+", "\\+").replaceAll("*", ".*")}$`);
-  const found = Object.keys({ ...ALL, ...controls }).filter((name) => pattern.test(name));
+  const found = Object.keys({ ...scenarios, ...controls }).filter((name) => pattern.test(name));
   assert(found.length > 0, `No scenario matches ${glob}`);
   return found;
 }
@@ -173,7 +196,8 @@ async function runSideBySide(): Promise<boolean> {
   const statuses = await Promise.all(Array.from({ length: clusters }, (_, cluster) => {
     const own = names.filter((_, index) => index % clusters === cluster);
     const args = ["run", "-A", Deno.mainModule, "--only", own.join(), "--clusters", "1"];
-    for (const flag of ["users", "verbose"]) if (flags[flag]) args.push(`--${flag}`);
+    args.push("--seed", String(seed + cluster));
+    for (const flag of ["users", "wait", "verbose"]) if (flags[flag]) args.push(`--${flag}`);
     return new Deno.Command(Deno.execPath(), { args }).spawn().status;
   }));
   return statuses.every(({ success }) => success);

@@ -1,8 +1,8 @@
 /**
  * Proves that an application with files outlives its host, on Debian 13 servers with systemd. It
  * deploys Debian's MediaWiki and the Redis recipe, each with a standby. Each host in turn loses
- * power, and the wiki must serve again with no command, with its earlier uploads and its user's
- * session. Then an upgrade and the removal of the holder must lose no upload at all.
+ * power right after an upload, and the wiki must serve again with no command, with every upload and
+ * its user's session. An upgrade and the removal of the holder must lose no upload either.
  *
  *     deno run -A tests/prove/standby_machines.ts [--verbose] [--short]
  *
@@ -97,6 +97,7 @@ async function loseEachHost(): Promise<void> {
 async function losePower(lost: Machine, volumes: readonly VolumeView[]): Promise<void> {
   const survivors = servers.filter((each) => each !== lost);
   const held = ["wiki", "kv"].filter((app) => holderOf(servers, volumes, app) === lost);
+  uploads.push(await upload(lost));
   // Cut the network first, or the kernel would send TCP resets, unlike in a real power failure.
   const heal = lab.network.cut(lost.address);
   const lostAt = performance.now();
@@ -160,11 +161,11 @@ async function checkSite(entries: readonly Machine[]): Promise<void> {
   }
 }
 
-/** Like `awaitRounds`, during further uploads, which a failover may lose. */
+/** Like `awaitRounds`, during further uploads. */
 async function awaitRoundsUnderWrites(): Promise<VolumeView[]> {
   let isWaiting = true;
   const write = async (): Promise<void> => {
-    for (; isWaiting; await delay(UPLOAD_PAUSE_MS)) await upload(servers[0]);
+    for (; isWaiting; await delay(UPLOAD_PAUSE_MS)) uploads.push(await upload(servers[0]));
   };
   const [volumes] = await Promise.all([
     awaitRounds(laptop).finally(() => isWaiting = false),

@@ -28,7 +28,16 @@ const AIOSMTPD = "/usr/lib/python3/dist-packages/aiosmtpd";
 const BANK = [...LAB, "go", "postgresql", "mariadb-install-db", "SQL drivers"];
 const XATMI = [...BANK, "cc", "make", "pkg-config", "ecpg", "/usr/include/db.h"];
 const STORES = ["git", "redis-server", "/usr/sbin/mariadbd", "SQL drivers"];
-const STANDBY = [...LAB, ...STORES, "bwrap", "mkfs.ext4", "/usr/bin/restic", "/usr/bin/rsync"];
+const STANDBY = [
+  ...LAB,
+  ...STORES,
+  "bwrap",
+  "cc",
+  "mkfs.ext4",
+  "/usr/bin/restic",
+  "/usr/bin/rsync",
+];
+const STANDBY_USERS = [...STANDBY, "pasta", "skopeo", "/bin/busybox"];
 const CLIENTS = ["curl", "openssl", "pgrep", "ssh-keygen"];
 const SERVERS = [
   ...LAB,
@@ -251,9 +260,22 @@ export const PROOFS: Readonly<Record<string, Proof>> = {
   },
   "standby-users": {
     script: "standby.ts",
-    needs: [...STANDBY, "pasta", "skopeo", "/bin/busybox"],
+    needs: STANDBY_USERS,
     runs: ["--users"],
     short: ["--users --short"],
+  },
+  "standby-wait": {
+    script: "standby.ts",
+    needs: STANDBY_USERS,
+    runs: ["--wait", "--wait --users --seed 3"],
+    short: ["--wait --short"],
+  },
+  "standby-stalls": {
+    script: "standby.ts",
+    isExclusive: true,
+    needs: STANDBY,
+    runs: ["--wait --clusters 1 --only stall-*"],
+    short: ["--wait --clusters 1 --only stall-large-response,stall-dead-standby"],
   },
   deploy: {
     script: "deploy.ts",

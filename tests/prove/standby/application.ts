@@ -1,6 +1,7 @@
 /**
  * The application of the standby proof: MariaDB, Redis and `writer.py`, in a sandbox each. In an
- * image, `init.py` starts them as different users instead.
+ * image, `init.py` starts them as different users instead. With `--wait`, `web.py` takes the place
+ * of the two servers, and the writer is like a job, whose writes no response acknowledges.
  */
 import { GATES_IN_IMAGE } from "./image.ts";
 
@@ -9,6 +10,10 @@ export const APP = "ledger";
 export const VOLUMES = ["databases", "files", "notes"] as const;
 /** Long enough to inject a fault during a pause, on a busy machine. */
 export const PAUSE_MS = 5_000;
+/** The least that is allowed. */
+export const AFTER_MS = 20_000;
+/** The public port of the web program. */
+export const PORT = 7000;
 /** The note in the backup. */
 export const FIRST_NOTE = "first";
 
@@ -32,7 +37,7 @@ const SET_OWNERS = `[ -e notes/note ] || {
 
 /** The application's Python files. */
 export const SCRIPTS: Record<string, string> = Object.fromEntries(
-  ["init.py", "stores.py", "writer.py"]
+  ["init.py", "stores.py", "web.py", "writer.py"]
     .map((name) => [name, Deno.readTextFileSync(new URL(name, import.meta.url))]),
 );
 
@@ -42,19 +47,28 @@ export interface ImagePaths {
   readonly gates: string;
 }
 
-/** The files of a release. Its writer refuses volumes that have not been migrated to `schema`. */
-export function releaseFiles(
-  schema: number,
-  migrates: boolean,
-  image?: ImagePaths,
-): Record<string, string> {
+/** What differs between the releases of the application. */
+export interface Release {
+  /** Its writer refuses volumes that have not been migrated to this. */
+  readonly schema: number;
+  readonly migrates: boolean;
+  readonly image: ImagePaths | undefined;
+  /** Set if it has the web program: whether responses wait for the standby. */
+  readonly wait: boolean | undefined;
+}
+
+/** The files of a release. */
+export function releaseFiles({ schema, migrates, image, wait }: Release): Record<string, string> {
   const daemon = { protocol: "none", replace: "stop-first", minHealthyMs: 0 };
   const parent = image ? "/app/" : "";
+  const hasServers = wait === undefined;
+  const python = (script: string) => ({ ...daemon, command: ["/usr/bin/python3", "-B", script] });
+  const http = { port: PORT };
   const services = {
     name: APP,
     // On a busy machine, a third of `maxLossMs` is the time between rounds.
-    standby: { afterMs: 20_000, maxLossMs: 60_000, pauseMs: PAUSE_MS },
-    env: { SCHEMA: String(schema), BUILD: crypto.randomUUID() },
+    standby: { afterMs: AFTER_MS, pauseMs: PAUSE_MS, wait, ...!wait && { maxLossMs: 60_000 } },
+    env: { SCHEMA: String(schema), BUILD: crypto.randomUUID(), ...hasServers && { SERVERS: "1" } },
     ...migrates && { migrate: MIGRATE },
     volumes: {
       databases: { path: `${parent}databases`, backup: false },
@@ -62,18 +76,20 @@ export function releaseFiles(
       notes: { path: `${parent}notes` },
     },
     programs: {
-      mariadb: { ...daemon, command: MARIADB },
-      redis: { ...daemon, command: REDIS },
-      writer: { ...daemon, command: ["/usr/bin/python3", "-B", "writer.py"] },
+      ...hasServers
+        ? { mariadb: { ...daemon, command: MARIADB }, redis: { ...daemon, command: REDIS } }
+        : { web: { ...python("web.py"), http } },
+      writer: python("writer.py"),
     },
   };
   const inImage = image && {
     image: { archive: image.archive },
     users: "image",
-    env: { ...services.env, MARIADB, REDIS },
+    literalEnv: ["MARIADB"],
+    env: { ...services.env, MARIADB, REDIS, BIND: "0.0.0.0" },
     ...migrates && { migrate: ["sh", "-c", `${SET_OWNERS}\n${MIGRATE}`] },
     volumes: { ...services.volumes, gates: { path: GATES_IN_IMAGE, source: image.gates } },
-    programs: { init: { ...daemon, command: ["/usr/bin/python3", "-B", "init.py"] } },
+    programs: { init: { ...python("init.py"), ...!hasServers && { http, listen: 8000 } } },
   };
   return { "services.json": JSON.stringify({ ...services, ...inImage }), ...SCRIPTS };
 }

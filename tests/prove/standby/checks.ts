@@ -1,17 +1,22 @@
 /** Runs a scenario, and checks the guarantees that the witness cannot check alone. */
 import { existsSync } from "node:fs";
-import { assert, assertMatch } from "@std/assert";
+import { assert, assertEquals, assertMatch } from "@std/assert";
 import { messageOf } from "../../../lib/base/core/mod.ts";
 import type { StandbyFailover } from "../../../lib/hosting/apps/protocol/mod.ts";
+import type { IsolatedHost } from "../support/isolated_host.ts";
 import { APP, VOLUMES } from "./application.ts";
 import { type Scenario, type StandbyLab, volumesOf } from "./lab.ts";
 import { processesOf, PROGRAMS } from "./processes.ts";
+import type { Visit } from "./visitors.ts";
 import { Findings, type Write } from "./witness.ts";
 
 /** Returns what happened, or throws if a guarantee is broken. */
 export async function runChecked(lab: StandbyLab, scenario: Scenario): Promise<string> {
   const startedAt = Date.now();
-  await scenario(lab, await lab.settled(0));
+  lab.holderCutAt = 0;
+  const roles = await lab.settled(0);
+  if (lab.hasVisitors) await lab.untilUpload();
+  await scenario(lab, roles);
   // Rounds must work again. After a failover, a standby is ready only once they do.
   const hasFailedOver = (lab.observer.standby?.failover?.at ?? 0) > startedAt;
   const { holder } = await lab.settled(hasFailedOver ? 0 : Date.now());
@@ -30,15 +35,49 @@ export async function runChecked(lab: StandbyLab, scenario: Scenario): Promise<s
   const failovers = [...lab.observer.failovers.values()].filter(({ at }) => at > startedAt);
   for (const { from } of failovers) await checkFilesKept(lab, from);
   for (const lost of losses) checkLoss(lab, lost, failovers);
+  const uploads = lab.hasVisitors && await checkUploads(lab, holder, failovers);
   await deletePreviousCopies(lab);
   const counts = {
     "failovers": failovers.length,
     "copies checked": checkedCopies,
     "writes lost": losses.flat().length,
+    ...uploads,
     ...lateWrites.length > 0 && { "writes of the old holder after it woke": lateWrites.length },
   };
   return [...Object.entries(counts).map((pair) => pair.join(" ")), ...lab.remarks.splice(0)]
     .join(", ");
+}
+
+/**
+ * Only an upload that was acknowledged while the standby was behind may be lost: in a failover that
+ * has announced it, or like any unsynced file in its holder's power cut. Only a command may promote
+ * such a standby.
+ */
+async function checkUploads(
+  lab: StandbyLab,
+  holder: IsolatedHost,
+  failovers: readonly StandbyFailover[],
+): Promise<Record<string, number>> {
+  const { acknowledged, lost } = await lab.visitors.audit(holder.address);
+  const lossy = failovers.filter(({ wasInSync }) => !wasInSync);
+  const commanded = lossy.filter(({ at }) => lab.wasAdoptedAt(at));
+  const mayBeLost = ({ endedAt }: Visit): boolean =>
+    failovers.length > 0
+      ? commanded.some(({ lostSince }) => lostSince <= endedAt)
+      : endedAt < lab.holderCutAt && lab.observer.wasBehindAfter(endedAt);
+  const broken = lost.filter((visit) => !mayBeLost(visit));
+  assert(
+    broken.length === 0,
+    `${broken.length} of ${acknowledged} acknowledged uploads are lost\n` +
+      JSON.stringify({ failovers, first: broken[0], last: broken.at(-1) }),
+  );
+  assertEquals(lossy, commanded, "A standby that was behind has taken over by itself");
+  if (failovers.length > 0) {
+    const text = await lab.run(`muster releases ${APP}`);
+    assertEquals(text.includes("no acknowledged write was lost"), lossy.length === 0, text);
+  }
+  assert(acknowledged > 0, "No upload was acknowledged");
+  return { "uploads acknowledged": acknowledged, "lost while behind": lost.length };
 }
 
 function checkFilesKept(lab: StandbyLab, oldHolder: string): Promise<void> {

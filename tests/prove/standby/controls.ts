@@ -8,21 +8,33 @@ interface Control {
   readonly scenario: string;
   /** A part of the error with which it must fail. */
   readonly finding: string;
+  /** Set if its application has `"wait": false`. */
+  readonly isAsynchronous?: true;
   /** Replacements in the bundle. Each must match. */
   readonly edits: readonly { readonly from: RegExp; readonly to: string }[];
 }
-
-const NO_DIGEST = {
-  from: /digest\d* !== expected\d*(?=\) \{\s*throw new Error\("the standby's)/,
-  to: "false",
-};
 
 /** The further controls of `--users`. */
 export const OWNER_CONTROLS: Record<string, Control> = {
   "without-owners": {
     scenario: "node-crashes",
     finding: "A corrupt copy",
-    edits: [{ from: /"--owner",\s*"--group",/, to: "" }, NO_DIGEST],
+    edits: [{ from: /\bsetOwner\(place, patch\)/g, to: "void 0" }],
+  },
+};
+
+/** The controls of `--wait`, in place of all others. */
+export const WAIT_CONTROLS: Record<string, Control> = {
+  "without-wait": {
+    scenario: "trial-late-failover",
+    finding: "acknowledged uploads are lost",
+    isAsynchronous: true,
+    edits: [],
+  },
+  "without-holder-sync": {
+    scenario: "trial-random-return",
+    finding: "acknowledged uploads are lost",
+    edits: [{ from: /isKept && reader\d*\.call\("sync"\)/, to: "false" }],
   },
 };
 
@@ -32,14 +44,12 @@ export const CONTROLS: Record<string, Control> = {
     finding: "A corrupt copy",
     edits: [
       { from: /\bfence\.pause\(pauseMs\)/, to: "Promise.resolve({ resume: async () => true })" },
-      // These three checks notice files that change during the copy, and would discard the round.
-      { from: /\[ ! -e \/tmp\/failed \]/, to: "true" },
-      { from: /(?<=\breplaceFlags\(this\.#sandbox\), )\[\s*0\s*\]/, to: "[0, 23, 24]" },
-      NO_DIGEST,
+      // A pass notices files that change meanwhile, and would be repeated.
+      { from: /!last\d*\.isMoment/g, to: "false" },
     ],
   },
   "without-lease": {
-    scenario: "round-scan-cut-holder",
+    scenario: "round-pass-cut-holder",
     finding: "Two writers",
     edits: [{ from: /requestedAt \+ HOLDER_LEASE_MS/, to: "requestedAt + 600000" }],
   },

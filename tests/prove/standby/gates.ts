@@ -1,37 +1,33 @@
 /**
  * Most steps of a round take milliseconds. To hit them from outside, each host has wrappers of the
- * round's tools in its `/usr/local/bin`. A wrapper waits at a *gate* if a FIFO of that name exists.
+ * round's tools in its `/usr/local/bin`, and the round's program preloads `gates.c`. Each waits at
+ * a *gate* if a FIFO of that name exists.
  */
 import { dirname } from "node:path";
+import { outputOf } from "../../support/output_of.ts";
 import type { IsolatedHost } from "../support/isolated_host.ts";
 
-/** The application has the gates `start`, `stop` and `migrate`. `TOOLS` has the others. */
+/**
+ * The application has the gates `start`, `stop` and `migrate`, and `TOOLS` the three before them.
+ * `ROUND_STEPS` describes the others.
+ */
 export type Gate =
-  | "scan"
-  | "pause"
-  | "send"
-  | "sync"
-  | "commit"
-  | "download"
-  | "start"
-  | "stop"
-  | "migrate";
+  | ("pass" | "pause" | "save" | "send" | "sync" | "synced" | "apply" | "commit")
+  | ("rotate" | "replay" | "draft" | "drafted" | "download" | "start" | "stop" | "migrate");
 
 /** Lets a process that is held at a step go on. */
 export type Release = () => void;
 
 const BIN = "/usr/local/bin";
 
-/** What each wrapper does before it runs its tool. Each round has a new, private `/tmp`. */
+/** What each wrapper does before it runs its tool. Each sandbox has a new, private `/tmp`. */
 const TOOLS = {
-  find: `[ "$PWD" != /run/volumes ] || [ -e /tmp/listed ] || { : >/tmp/listed; gate scan; }`,
-  tar: `[ "$2" != /run/volumes ] || gate pause`,
-  // This holds a transfer after its first 20 kB.
-  rsync: `[ "$1" != --server ] || [ ! -p ${BIN}/send.gate ] || exec bash -c \\
-    'exec /usr/bin/rsync "$@" < <(stdbuf -o0 head -c 20000; gate send; exec cat)' bash "$@"`,
-  sync: `[ ! -e round.json ] || { : >/tmp/synced; gate sync; }`,
-  // The standby deletes the old round after it has committed the new one, and before it confirms.
-  rm: `[ ! -e round.json ] || [ ! -e /tmp/synced ] || gate commit`,
+  sh: `[ -z "$MUSTER_MODULE_journal" ] || export LD_PRELOAD=${BIN}/gates.so`,
+  // An image gets the host's `sh` and the files that `ldd` names, which must be the real shell.
+  ldd: `[ "$1" != ${BIN}/sh ] || { echo /usr/bin/sh; set -- /usr/bin/sh; }`,
+  sync: `[ ! -e round.json ] || { : >/tmp/synced; gate draft; }`,
+  // The standby deletes the old round after it has committed the draft, and before it confirms.
+  rm: `[ ! -e round.json ] || [ ! -e /tmp/synced ] || gate drafted`,
   restic: `case " $* " in *" restore "*) ${BIN}/gate download; esac`,
 };
 
@@ -46,7 +42,7 @@ export function mountGates(host: IsolatedHost): string {
 }
 
 /** Writes a host's wrappers, which stay until the result is disposed of. */
-export function installGates(host: IsolatedHost): Disposable {
+export async function installGates(host: IsolatedHost): Promise<Disposable> {
   const install = (name: string, script: string): void =>
     Deno.writeTextFileSync(`${gatesOf(host)}/${name}`, `#!/bin/sh\n${script}\n`, { mode: 0o755 });
   Deno.mkdirSync(gatesOf(host));
@@ -54,6 +50,8 @@ export function installGates(host: IsolatedHost): Disposable {
   for (const [tool, first] of Object.entries(TOOLS)) {
     install(tool, `${first}\nexec /usr/bin/${tool} "$@"`);
   }
+  const source = new URL("gates.c", import.meta.url).pathname;
+  await outputOf(["cc", "-shared", "-fPIC", "-o", "gates.so", source], gatesOf(host));
   return { [Symbol.dispose]: () => Deno.removeSync(gatesOf(host), { recursive: true }) };
 }
 

@@ -7,17 +7,22 @@ const NOBODY = 65_534;
 /** Where the image has the volume with the gates, whose directory `own` differs on each host. */
 export const GATES_IN_IMAGE = "/gates";
 
+/** The programs that only the application without `--wait` needs. */
+const SERVERS = "/usr/sbin/mariadbd /usr/bin/redis-server /usr/bin/redis-check-aof /usr/bin/git";
 /** Archives this machine's programs for the application, with their libraries. */
-const PACK = `programs="/usr/sbin/mariadbd /usr/bin/redis-server /usr/bin/redis-check-aof
-  /usr/bin/git /usr/bin/python3 /usr/bin/sync"
+const PACK = `programs="$1 /usr/bin/python3 /usr/bin/sync"
 python=$(/usr/bin/python3 -c 'import os; print(os.path.dirname(os.__file__))')
 libraries=$(ldd $programs $python/lib-dynload/*.so | awk '$NF ~ /^.0x/ { print $(NF-1) }' | grep ^/)
-tar -chf "$0" --exclude=test --exclude='config-*' $programs $(echo "$libraries" | sort -u) \\
+tar -chf "$0" --exclude=test --exclude=lib2to3 --exclude=pydoc_data --exclude='config-*' $programs $(echo "$libraries" | sort -u) \\
   $python /usr/lib/python3/dist-packages/pymysql`;
 
 /** Writes the image to a file. `scripts` go into its working directory. */
-export async function writeImage(file: string, scripts: Record<string, string>): Promise<void> {
-  await outputOf(["sh", "-ec", PACK, file], "/");
+export async function writeImage(
+  file: string,
+  scripts: Record<string, string>,
+  hasServers: boolean,
+): Promise<void> {
+  await outputOf(["sh", "-ec", PACK, file, hasServers ? SERVERS : ""], "/");
   const own = layer([
     { path: "usr/local/bin", link: `${GATES_IN_IMAGE}/own` },
     ...Object.entries(scripts).map(([name, contents]) => ({ path: `app/${name}`, contents })),

@@ -21,6 +21,7 @@ DIRECTORIES = {
 OWNERS = {
     "databases/mariadb/": MARIADB,
     "databases/wal.db": WRITER,
+    "databases/site.db": WRITER,
     "databases/": REDIS,
     "files/schema": (0, 1000),
     "files/": WRITER,
@@ -68,11 +69,11 @@ if problem:
 children = []
 signal.signal(signal.SIGTERM, stop)
 start((103, 103), STRAY).wait()
-children += [
-    start(MARIADB, os.environ["MARIADB"]),
-    start(REDIS, os.environ["REDIS"]),
-    start(WRITER, "exec /usr/bin/python3 -B writer.py"),
-]
+if "SERVERS" in os.environ:
+    children += [start(MARIADB, os.environ["MARIADB"]), start(REDIS, os.environ["REDIS"])]
+else:
+    children.append(start(WRITER, "exec /usr/bin/python3 -B web.py"))
+children.append(start(WRITER, "exec /usr/bin/python3 -B writer.py"))
 while all(child.poll() is None for child in children):
     time.sleep(0.1)
 stop()

@@ -1,6 +1,8 @@
 /** The cluster of the standby proof: three hosts with `--secure`, `--isolate` and a disk each. */
 import { dirname } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { type Random, SeededRandom } from "../../../lib/base/core/mod.ts";
+import { RESYNC_MAX_MS } from "../../../lib/hosting/apps/standby/limits.ts";
 import { outputOf } from "../../support/output_of.ts";
 import { installedCommand } from "../../../scripts/package/installed.ts";
 import { LoopDisk } from "../support/disks.ts";
@@ -12,6 +14,7 @@ import { gatesOf, installGates, mountGates } from "./gates.ts";
 import { inPoolHost, writeImage } from "./image.ts";
 import { Observer } from "./observer.ts";
 import { freeze, processesOf } from "./processes.ts";
+import { Visitors } from "./visitors.ts";
 import { Witness } from "./witness.ts";
 
 /** The address of the operator's host. */
@@ -33,11 +36,19 @@ export class StandbyLab implements AsyncDisposable {
   readonly hosts: IsolatedHost[] = [];
   /** What else to print about the current scenario. */
   readonly remarks: string[] = [];
+  /** When the holder last lost power in the current scenario, in Unix milliseconds. */
+  holderCutAt = 0;
   /** Whether it prints its timeline. */
   isVerbose = false;
   /** Whether the application is an image with its own users. Set it before `create`. */
   hasImageUsers = false;
+  /** If set before `create`, the application has a web program and visitors, and this `wait`. */
+  wait: boolean | undefined;
+  /** For a scenario's own choices. */
+  random: Random = new SeededRandom(1);
   observer!: Observer;
+  /** Set if `hasVisitors`. */
+  visitors!: Visitors;
   readonly #network: NetworkLab;
   readonly #main: string;
   readonly #directory = Deno.makeTempDirSync({ prefix: "muster-standby-" });
@@ -48,6 +59,8 @@ export class StandbyLab implements AsyncDisposable {
   #image: ImagePaths | undefined;
   #schema = 0;
   #hasBackup = false;
+  /** When each `adopt` began and ended, in Unix milliseconds. */
+  readonly #adoptions: { from: number; to: number }[] = [];
 
   /** @param main the bundle that nodes and commands run. */
   constructor(network: NetworkLab, main: string) {
@@ -57,14 +70,20 @@ export class StandbyLab implements AsyncDisposable {
     this.#cleanup.defer(() => Deno.remove(this.#directory, { recursive: true }));
   }
 
+  get hasVisitors(): boolean {
+    return this.wait !== undefined;
+  }
+
   /** Starts the cluster, and deploys the application. */
   async create(): Promise<void> {
+    // A standby has a large upload twice: in its journal, and among its files.
+    const diskSize = this.hasVisitors ? "8G" : "4G";
     for (const [index, address] of MEMBER_HOSTS.entries()) {
-      const disk = await LoopDisk.create(`${this.#directory}/n${index}`);
+      const disk = await LoopDisk.create(`${this.#directory}/n${index}`, diskSize);
       this.#cleanup.defer(() => disk.remove());
       const host = this.#newHost(`n${index}`, address);
       this.#disks.set(host, disk);
-      this.#cleanup.use(installGates(host));
+      this.#cleanup.use(await installGates(host));
       void this.witness.listen(host);
       this.hosts.push(host);
     }
@@ -82,6 +101,7 @@ export class StandbyLab implements AsyncDisposable {
     await this.run(this.newRelease({ migrates: true }));
     const token = await this.run("cat admin.token");
     this.observer = this.#cleanup.use(await Observer.connect(token, (line) => this.log(line)));
+    if (this.hasVisitors) this.visitors = this.#cleanup.use(new Visitors());
   }
 
   /** Adds a line to the timeline, which a failure saves. */
@@ -109,7 +129,11 @@ export class StandbyLab implements AsyncDisposable {
   /** Writes the next release, and returns the command that deploys it. */
   newRelease({ migrates }: { migrates: boolean }): string {
     // The last migration may have failed, so a release without one relies only on the first.
-    this.#laptop.write(APP, releaseFiles(migrates ? ++this.#schema : 1, migrates, this.#image));
+    const schema = migrates ? ++this.#schema : 1;
+    this.#laptop.write(
+      APP,
+      releaseFiles({ schema, migrates, image: this.#image, wait: this.wait }),
+    );
     return `muster deploy ${APP}`;
   }
 
@@ -136,13 +160,32 @@ export class StandbyLab implements AsyncDisposable {
     });
   }
 
+  /** Promotes the standby by command, as soon as the holder counts as failed. */
+  async adopt({ name }: IsolatedHost): Promise<void> {
+    const from = Date.now();
+    await this.until(`${name} is promoted`, async () => {
+      if ((this.observer.standby?.failover?.at ?? 0) > from) return true;
+      await delay(2_000);
+      return await this.attempt(`muster volume adopt ${APP}/files ${name}`) === 0;
+    });
+    this.#adoptions.push({ from, to: Date.now() });
+  }
+
+  /** Whether `adopt` was running at that time. */
+  wasAdoptedAt(at: number): boolean {
+    return this.#adoptions.some(({ from, to }) => from <= at && at <= to);
+  }
+
   /** Ends all processes of these hosts at once, and drops what their disks have not synced. */
   async cutPower(...hosts: IsolatedHost[]): Promise<void> {
     const disks = hosts.map((host) => this.#disks.get(host) as LoopDisk);
     for (const host of hosts) freeze(host);
+    const hasHolder = hosts.some((host) => host === this.witness.lastWrite?.host);
+    this.log(`power cut: ${hosts.map(({ name }) => name).join()}`);
     await Promise.all(disks.map((disk) => disk.cutPower()));
     await this.nodes.powerOff(...hosts);
     await Promise.all(disks.map((disk) => disk.mount()));
+    if (hasHolder) this.holderCutAt = Date.now();
   }
 
   /** Cuts a host off from another, by default from everything. */
@@ -172,6 +215,26 @@ export class StandbyLab implements AsyncDisposable {
     }, extraWaitMs);
   }
 
+  /** Waits for the response to a new upload. */
+  untilUpload(): Promise<void> {
+    const since = Date.now();
+    return this.until(
+      "an upload is acknowledged",
+      () =>
+        this.visitors.visits.some(({ sentAt, isAcknowledged }) => isAcknowledged && sentAt > since),
+    );
+  }
+
+  /** Waits for a new view in which the standby is ready, which with `wait` means in sync. */
+  untilInSync(): Promise<void> {
+    const since = Date.now();
+    return this.until(
+      "the standby is in sync",
+      () => this.observer.askedAt > since && this.observer.standby?.state === "ready",
+      RESYNC_MAX_MS,
+    );
+  }
+
   /**
    * Waits until the application writes, and its standby is ready with a round from after `since`.
    */
@@ -188,7 +251,7 @@ export class StandbyLab implements AsyncDisposable {
       member = standby?.member?.name;
       return isInPlace && askedAt > calledAt && at > askedAt && standby?.state === "ready" &&
         askedAt - (standby.ageMs ?? Infinity) > since;
-    });
+    }, this.wait ? RESYNC_MAX_MS : 0);
     const holder = this.witness.lastWrite?.host;
     const standby = this.hosts.find(({ name }) => name === member);
     const third = this.hosts.find((host) => host !== holder && host !== standby);
@@ -223,7 +286,7 @@ export class StandbyLab implements AsyncDisposable {
     this.#cleanup.defer(() => Deno.remove(gates, { recursive: true }));
     Deno.chmodSync(gates, 0o777);
     Deno.chmodSync(dirname(this.#main), 0o755);
-    await writeImage(`${this.#laptop.disk}/home/image.tar`, SCRIPTS);
+    await writeImage(`${this.#laptop.disk}/home/image.tar`, SCRIPTS, !this.hasVisitors);
     return { archive: "../image.tar", gates };
   }
 

@@ -17,6 +17,17 @@ const VICTIMS = {
 
 type Case = typeof VICTIMS[keyof typeof VICTIMS] & { readonly fault: Fault; readonly step: Step };
 
+/** The steps of a round that share their faults in one run. */
+const ROUND_GROUPS: (keyof typeof ROUND_STEPS)[][] = [
+  ["pass"],
+  ["pause"],
+  ["send", "save"],
+  ["sync", "synced"],
+  ["apply", "commit"],
+  ["rotate", "replay"],
+  ["draft", "drafted"],
+];
+
 /** Every combination, by name. */
 export const MATRIX: Record<string, Scenario> = Object.fromEntries([
   ...combine("round", ROUND_STEPS, duringRound),
@@ -33,15 +44,15 @@ export const MATRIX: Record<string, Scenario> = Object.fromEntries([
 ]);
 
 /**
- * Picks the combinations of one run. At each step of a round and of a promotion, and during each
- * operation, it kills, freezes and cuts off the holder and the standby, and cuts one link. For each
- * of those faults, one of the two is also the master.
+ * Picks the combinations of one run. In each group of a round's steps, at each step of a promotion,
+ * and during each operation, it kills, freezes and cuts off the holder and the standby, and cuts
+ * one link. For each of those faults, one of the two is also the master.
  */
 export function sampleMatrix(random: Random): string[] {
   const stepsOf = (activity: string, steps: object): string[] =>
     Object.keys(steps).map((step) => `${activity}-${step}`);
   const groups = [
-    ...stepsOf("round", ROUND_STEPS).map((step) => [step]),
+    ...ROUND_GROUPS.map((steps) => steps.map((step) => `round-${step}`)),
     ...stepsOf("promotion", PROMOTION_STEPS).map((step) => [step]),
     ...Object.entries(OPERATIONS).map(([name, { steps }]) => stepsOf(name, steps)),
   ];

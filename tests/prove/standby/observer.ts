@@ -25,6 +25,8 @@ export class Observer implements AsyncDisposable {
   askedAt = 0;
   /** Every failover that it has seen, by its time. */
   readonly failovers: Map<number, StandbyFailover> = new Map();
+  /** What each answer has said of `isInSync`. */
+  readonly #syncs: { askedAt: number; isInSync: boolean }[] = [];
   readonly #over = new AbortController();
   readonly #polling: Promise<void>;
 
@@ -43,6 +45,11 @@ export class Observer implements AsyncDisposable {
 
   get standby(): StandbyView | undefined {
     return this.volumes[0]?.standby;
+  }
+
+  /** Whether the standby was behind in the first view after that time. */
+  wasBehindAfter(at: number): boolean {
+    return this.#syncs.find(({ askedAt }) => askedAt >= at)?.isInSync === false;
   }
 
   /** The master's name. */
@@ -64,7 +71,8 @@ export class Observer implements AsyncDisposable {
       this.volumes = await this.apps.ask({ op: "volumes", app: APP }, REQUEST_MS, signal)
         .then(({ volumes }) => volumes.filter(({ kind }) => kind !== "source"), () => []);
       this.askedAt = askedAt;
-      const { failover, state, member, problem, pausedMs } = this.standby ?? {};
+      const { failover, state, member, problem, pausedMs, isInSync } = this.standby ?? {};
+      if (isInSync !== undefined) this.#syncs.push({ askedAt, isInSync });
       if (failover) this.failovers.set(failover.at, failover);
       const volumes = this.volumes.map(({ copies, movingTo, moveFailure, problem }) =>
         [copies.map((it) => `${it.member.name} ${it.state}`), movingTo, moveFailure, problem].join()
@@ -72,6 +80,7 @@ export class Observer implements AsyncDisposable {
       const line = JSON.stringify({
         state,
         on: member?.name,
+        isInSync,
         pausedMs,
         problem,
         failover,

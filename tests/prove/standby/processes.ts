@@ -1,9 +1,11 @@
 /** Finds and signals a host's processes. It reads `/proc`, which is much faster than `pgrep`. */
 import type { IsolatedHost } from "../support/isolated_host.ts";
 
-/** Match the command lines of a node, of the application's programs, and of a pause's shells. */
+/** Match the command lines of Muster's processes, and of the application's programs. */
 export const NODE = /^\S*deno run .* --isolate/;
-export const PROGRAMS = /^(\S*mariadbd|redis-server|\S*python3 -B (writer|init)|sleep 424242)/;
+export const PROXY = /^\S*deno run .*\bproxy/;
+export const READER = /^\/run\/muster run .* reader /;
+export const PROGRAMS = /^(\S*mariadbd|redis-server|\S*python3 -B (writer|web|init)|sleep 424242)/;
 export const PAUSE_SHELLS = /MUSTER_PAUSE/;
 
 interface HostProcess {

@@ -1,25 +1,67 @@
 /** The steps at which faults are injected. Each function resolves while its step is held. */
+import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { assert, assertEquals } from "@std/assert";
 import type { IsolatedHost } from "../support/isolated_host.ts";
 import { APP, FIRST_NOTE, VOLUMES } from "./application.ts";
 import { type Gate, holdAt, NotHit, type Release } from "./gates.ts";
 import { type Roles, type StandbyLab, volumesOf } from "./lab.ts";
-import { NODE, processesOf, PROGRAMS, signalAll } from "./processes.ts";
+import { freeze, NODE, processesOf, PROGRAMS, READER, signalAll } from "./processes.ts";
+
+/** These fill the standby's journal in a few seconds. */
+const FILLER_BYTES = 2_000_000;
+const FILLER_MS = 100;
 
 export type Step = (lab: StandbyLab, roles: Roles) => Promise<Release>;
 
 export const ROUND_STEPS = {
-  scan: at("holder", "scan"),
+  /** The holder reads a changed file while the programs run. */
+  pass: at("holder", "pass"),
   async pause(_lab, { holder }) {
     const release = await holdAt(holder, "pause");
     if (processesOf(holder, PROGRAMS).every(({ isStopped }) => isStopped)) return release;
     release();
     throw new NotHit("the programs were running");
   },
+  /** Patches are in flight. */
   send: at("standby", "send"),
+  /** The holder has not synced what it has sent. */
+  save: at("holder", "save"),
+  /** The standby's journal has the whole round, before and after its sync. */
   sync: at("standby", "sync"),
+  synced: at("standby", "synced"),
+  /** The standby's files have a part of the round. */
+  apply: at("standby", "apply"),
+  /** They have all of it, and the holder has no confirmation. */
   commit: at("standby", "commit"),
+  /** The journal is full and renamed, and has no successor yet. */
+  async rotate(_lab, { holder, standby }) {
+    const reached = holdAt(standby, "rotate");
+    // Small rounds keep the standby in sync.
+    const fill = (): void => putNote(holder, "filler", randomBytes(FILLER_BYTES));
+    const filling = setInterval(fill, FILLER_MS);
+    fill();
+    try {
+      return await reached;
+    } finally {
+      clearInterval(filling);
+      Deno.removeSync(`${notesOf(holder)}/filler`);
+    }
+  },
+  /** After a power cut, the standby has replayed a part of its journal. */
+  async replay(lab, { standby }) {
+    const wasMaster = await lab.observer.master() === standby.name;
+    // While no response waits, the standby stays in sync.
+    const resume = lab.hasVisitors ? await lab.visitors.rest() : () => {};
+    const cutPower = await holdAt(standby, "apply");
+    await lab.cutPower(standby).finally(cutPower);
+    const [release] = await Promise.all([holdAt(standby, "replay"), lab.nodes.powerOn(standby)]);
+    if (wasMaster) await lab.makeMaster(standby);
+    return () => [release, resume].forEach((end) => end());
+  },
+  /** A draft is complete, before its sync and after its commit. */
+  draft: inDraft("draft"),
+  drafted: inDraft("drafted"),
 } satisfies Record<string, Step>;
 
 /** These follow a fault of the holder. */
@@ -44,8 +86,8 @@ export interface Operation {
 
 const HANDOVER_STEPS: Record<string, Step> = {
   stop: at("holder", "stop"),
-  round: after("stop", ROUND_STEPS.sync),
-  commit: after("stop", ROUND_STEPS.commit),
+  round: inLastRound("sync"),
+  commit: inLastRound("commit"),
   start: at("standby", "start"),
 };
 
@@ -105,6 +147,46 @@ function after(gate: Gate, step: Step): Step {
     release();
     return await reached;
   };
+}
+
+/** A gate of the standby in a handover's last round. Others go on while the programs stop. */
+function inLastRound(gate: Gate): Step {
+  return after("stop", async (_lab, { holder, standby }) => {
+    let release = await holdAt(standby, gate);
+    while (processesOf(holder, PROGRAMS).length > 0) {
+      const next = holdAt(standby, gate);
+      release();
+      release = await next;
+    }
+    return release;
+  });
+}
+
+/** A round goes to a draft if it deletes most files of a volume. */
+function inDraft(gate: Gate): Step {
+  return async (lab, { holder, standby }) => {
+    const pages = Array.from({ length: 30 }, (_, page) => `draft-${page}`);
+    for (const page of pages) putNote(holder, page, new TextEncoder().encode(page));
+    await lab.settled(Date.now());
+    const reached = holdAt(standby, gate);
+    const thaw = freeze(holder, READER);
+    for (const page of pages) Deno.removeSync(`${notesOf(holder)}/${page}`);
+    thaw();
+    return await reached;
+  };
+}
+
+function notesOf(holder: IsolatedHost): string {
+  return `${volumesOf(holder)}/notes/data`;
+}
+
+/** Puts a file into the volume `notes`, which is much faster than by `muster exec`. */
+function putNote(holder: IsolatedHost, name: string, contents: Uint8Array): void {
+  const { uid, gid } = Deno.statSync(`${notesOf(holder)}/note`);
+  const unfinished = `${holder.disk}/home/note`;
+  Deno.writeFileSync(unfinished, contents);
+  Deno.chownSync(unfinished, uid, gid);
+  Deno.renameSync(unfinished, `${notesOf(holder)}/${name}`);
 }
 
 /** Stops a standby's node when only some of its round's volumes are promoted. No tool runs then. */

@@ -5,6 +5,7 @@ durable. It sleeps halfway, so that a pause usually finds a transaction in fligh
 """
 
 import hashlib
+import os
 import socket
 import sqlite3
 import subprocess
@@ -169,6 +170,8 @@ def parse_row(text):
 
 def open_stores():
     """The stores in the order of a write, which alternates between two volumes."""
+    if "SERVERS" not in os.environ:
+        return {"sqlite-wal": Sqlite("databases/wal.db", "WAL"), "uploads": Uploads()}
     redis = Redis()
     return {
         "mariadb": Mariadb(),

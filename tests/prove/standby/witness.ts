@@ -9,7 +9,10 @@ import { gatesOf } from "./gates.ts";
 /** A frozen host's guards are frozen too. After it wakes, its programs may run for a lease. */
 const WAKING_MS = 12_000;
 
-/** A report of `writer.py`. A *session* lasts from a check of the stores to the first error. */
+/**
+ * A report of `writer.py`, or the last two of `web.py`. A *session* lasts from a check of the
+ * stores to the first error.
+ */
 export type Report =
   & { readonly host: IsolatedHost; readonly session: string; readonly at: number }
   & (
@@ -24,6 +27,8 @@ export type Report =
       readonly complete: number;
       readonly note: string;
     }
+    | { readonly type: "stored" }
+    | { readonly type: "opened"; readonly rowsWithoutFile: string[]; readonly strayFiles: string[] }
   );
 
 export type Write = Report & { readonly type: "wrote" };
@@ -53,6 +58,8 @@ export class Witness implements Disposable {
   /** The host on which a writer last started. */
   #holder: IsolatedHost | undefined;
   #session = "";
+  /** The host on which the web program last started. */
+  #webHost: IsolatedHost | undefined;
 
   constructor(log: (line: string) => void) {
     this.#log = log;
@@ -80,11 +87,16 @@ export class Witness implements Disposable {
     for await (const line of lines) {
       // A killed writer may leave half a line.
       if (!line.endsWith("}")) continue;
-      this.#log(`${host.name} ${line.replace(/"authors": \[.*?\], /, "")}`);
       const report: Report = { ...JSON.parse(line), host };
+      if (report.type === "stored") {
+        this.#checkStore(report);
+        continue;
+      }
+      this.#log(`${host.name} ${line.replace(/"authors": \[.*?\], /, "")}`);
       if (report.type === "started") this.#holder = host;
       else if (report.type === "wrote") this.#addWrite(report);
       else if (report.type === "checked") this.#compare(report);
+      else if (report.type === "opened") this.#checkUploads(report);
       else if (report.type === "corrupt") {
         this.violation ??= new Error(`A corrupt copy on ${host.name}: ${report.message}`);
       }
@@ -113,6 +125,21 @@ export class Witness implements Disposable {
     );
     if (replaced === undefined) return;
     this.violation ??= new Error(`${check.host.name} has another write ${replaced.number}`);
+  }
+
+  #checkStore(store: Report): void {
+    if (store.host === this.#webHost || this.#isWaking(store)) return;
+    this.violation ??= new Error(`Two writers: ${store.host.name} has stored an upload`);
+  }
+
+  /** Only a holder's own power cut may tear the uploads that nobody has synced. */
+  #checkUploads({ host, rowsWithoutFile, strayFiles }: Report & { type: "opened" }): void {
+    const isCopy = host !== this.#webHost;
+    this.#webHost = host;
+    if (!isCopy || (rowsWithoutFile.length === 0 && strayFiles.length <= 1)) return;
+    const found =
+      `${rowsWithoutFile.length} rows lack a file, and ${strayFiles.length} files a row`;
+    this.violation ??= new Error(`A corrupt copy on ${host.name}: ${found}`);
   }
 
   #isWaking({ host, at }: Report): boolean {

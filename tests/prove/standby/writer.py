@@ -14,6 +14,8 @@ import pymysql
 from stores import Corrupt, open_stores, require
 
 RETRY_SECONDS = 0.3
+# Beside a web program, most rounds should be those of responses.
+REST_SECONDS = 0 if "SERVERS" in os.environ else 0.4
 
 witness = socket.socket(socket.AF_UNIX)
 witness.connect("/usr/local/bin/witness.sock")
@@ -35,7 +37,7 @@ def check(stores):
     counts = list(last.values())
     is_one_moment = counts == sorted(counts, reverse=True) and counts[0] - counts[-1] <= 1
     require(is_one_moment, f"the stores are from different moments: {last}")
-    history = found["mariadb"]
+    history = next(iter(found.values()))
     for name, rows in found.items():
         first = last[name] - len(rows) if name == "uploads" else 0
         is_complete = first + len(rows) == last[name]
@@ -62,6 +64,7 @@ def write(session):
         for store in stores.values():
             store.add(number, session)
         report("wrote", session, number=number)
+        time.sleep(REST_SECONDS)
 
 
 report("started", "")
