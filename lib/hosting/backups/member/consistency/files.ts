@@ -58,13 +58,12 @@ export function isUndecodable(path: string): boolean {
   return path.includes("\ufffd");
 }
 
-/** A symbolic link's target, or `undefined` if it has vanished or is not UTF-8. */
+/** A symbolic link's target, or `undefined` if it is no longer one. See also `isUndecodable`. */
 export function targetOf(link: string): string | undefined {
   try {
-    const target = Deno.readLinkSync(link);
-    return isUndecodable(target) ? undefined : target;
-  } catch {
-    return undefined;
+    return Deno.readLinkSync(link);
+  } catch (error) {
+    return error instanceof Deno.errors.InvalidData ? "\ufffd" : undefined;
   }
 }
 

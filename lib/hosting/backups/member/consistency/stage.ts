@@ -110,9 +110,13 @@ export class Stage {
     if (info?.isDirectory) return this.#visitDirectory(pass, path, info);
     // A socket is useless without its process.
     if (info && (info.isSocket || (isInPlace && this.#isStored(path, info)))) return;
-    const target = info?.isSymlink ? targetOf(file) : undefined;
     if (info?.isFile) return this.#stageFile(pass, path, info);
-    if (info && (info.isFifo || target)) return this.#add(pass, path, { info, target });
+    if (info?.isFifo) return this.#add(pass, path, { info });
+    if (info?.isSymlink) {
+      const target = targetOf(file);
+      if (target === undefined) return this.#noteChange(pass, path, 0);
+      if (!isUndecodable(target)) return this.#add(pass, path, { info, target });
+    }
     // Only restic can read the rest.
     const isStored = info ? this.#bulk.hasVersion(path, info) : this.#bulk.hasUndecodable(path);
     if (!isStored || !isInPlace) this.#leaveOut(path, "name");

@@ -71,7 +71,7 @@ function survey(onEntry: (entry: Entry) => void): Measured {
     onEntry({ path, info });
     if (info?.isDirectory) entriesIn("data", path).forEach(visit);
     // restic 0.14 corrupts such a target.
-    const hasOddTarget = info?.isSymlink && !targetOf(`data/${path}`) && statOf(`data/${path}`);
+    const hasOddTarget = info?.isSymlink && isUndecodable(targetOf(`data/${path}`) ?? "");
     if (hasOddTarget || (!info && isUndecodable(path))) found.undecodable ??= path;
     if (!info?.isFile || countedInodes.has(inodeOf(info))) return;
     if (Number(info.nlink) > 1) countedInodes.add(inodeOf(info));
