@@ -4,8 +4,8 @@ if (import.meta.main) {
   // A compiled binary can run no other module, so it starts itself for its child processes.
   Object.assign(globalThis, { [Symbol.for("muster.main")]: Deno.execPath() });
   if (Deno.args[0] === "internal-rounds") {
-    const { main } = await import("./lib/hosting/apps/standby/rounds/program/main.ts");
-    await main(Deno.args.slice(1));
+    const { runRoundProgram } = await import("./lib/hosting/apps/standby/rounds/program/mod.ts");
+    await runRoundProgram(Deno.args.slice(1));
   }
   if (Deno.args[0] === "internal-http-proxy") {
     await (await import("./lib/hosting/web/mod.ts")).runProxy();

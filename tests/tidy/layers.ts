@@ -178,7 +178,7 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
   cli: `streams wire rehearsal security/rules state/store state pubsub/fanout pubsub queues
     transactions client etcd logs secrets certificates workers apps/config apps/files apps backups
     postgres problems alerts tracing console_api node routes exclusions`,
-  "main.ts": "web backups cli",
+  "main.ts": "web apps backups cli",
   "mod.ts": `wire security/rules state queues transactions client etcd tracing connect console_api
     node`,
   testing: "wire transport rpc state pubsub/fanout queues client connect",

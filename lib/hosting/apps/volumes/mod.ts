@@ -49,7 +49,7 @@ export type {
 } from "../volume_inventory.ts";
 export * from "./moves.ts";
 export { type HomeInput, mismatchOn, type UsedVolume, usedVolumes } from "./home.ts";
-export { type OwnProgram, ownProgram } from "./own_program.ts";
+export { type OwnProgram, ownProgram, type OwnProgramStart } from "./own_program.ts";
 export { usersOf } from "./owners.ts";
 export * from "./placement.ts";
 export { previousOf } from "./previous.ts";

@@ -39,6 +39,11 @@ export * from "./messages.ts";
 export type { Reader } from "./reader.ts";
 export type { Writer } from "./writer.ts";
 
+/** Runs it in this process, which a compiled binary has started for that. */
+export async function runRoundProgram(args: readonly string[]): Promise<never> {
+  return await (await import("./main.ts")).main(args);
+}
+
 /** Its source. */
 export const ROUND_PROGRAM: OwnProgram = {
   argument: "internal-rounds",
