@@ -34,7 +34,7 @@ export const WAIT_CONTROLS: Record<string, Control> = {
   "without-holder-sync": {
     scenario: "trial-random-return",
     finding: "acknowledged uploads are lost",
-    edits: [{ from: /isKept && reader\d*\.call\("sync"\)/, to: "false" }],
+    edits: [{ from: /needsSync && reader\d*\.call\("sync"\)/, to: "false" }],
   },
 };
 

@@ -20,14 +20,14 @@ export type Release = () => void;
 
 const BIN = "/usr/local/bin";
 
-/** What each wrapper does before it runs its tool. Each sandbox has a new, private `/tmp`. */
+/** What each wrapper does before it runs its tool. */
 const TOOLS = {
   sh: `[ -z "$MUSTER_MODULE_journal" ] || export LD_PRELOAD=${BIN}/gates.so`,
   // An image gets the host's `sh` and the files that `ldd` names, which must be the real shell.
   ldd: `[ "$1" != ${BIN}/sh ] || { echo /usr/bin/sh; set -- /usr/bin/sh; }`,
-  sync: `[ ! -e round.json ] || { : >/tmp/synced; gate draft; }`,
+  sync: `[ ! -e round.json ] || gate draft`,
   // The standby deletes the old round after it has committed the draft, and before it confirms.
-  rm: `[ ! -e round.json ] || [ ! -e /tmp/synced ] || gate drafted`,
+  rm: `[ ! -e round.json ] || [ ! -d deleted/notes ] || gate drafted`,
   restic: `case " $* " in *" restore "*) ${BIN}/gate download; esac`,
 };
 
