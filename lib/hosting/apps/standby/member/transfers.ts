@@ -175,7 +175,8 @@ export class Transfers {
     let reportAt = clock.now();
     const send = async (chunk: Json) => {
       await stream.send(chunk);
-      if (chunk === null || clock.now() < reportAt) return;
+      const isHeartbeat = [chunk].flat()[0] === null;
+      if (isHeartbeat || clock.now() < reportAt) return;
       reportAt = clock.now() + DEPLOY_TICK_MS;
       await master.write(false);
     };

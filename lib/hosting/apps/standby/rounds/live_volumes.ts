@@ -58,9 +58,13 @@ export class LiveVolumes {
     const at = Date.now();
     try {
       const found = await fence.mappedInodes();
-      const durationMs = clock.now() - startedAt;
+      let durationMs = clock.now() - startedAt;
       const inodes = [...found].filter((inode) => inode !== ASYNC_IO);
-      await this.reader.call("noteMappings", { inodes, hasAsyncIo: found.has(ASYNC_IO), at });
+      durationMs += await this.reader.call("noteMappings", {
+        inodes,
+        hasAsyncIo: found.has(ASYNC_IO),
+        at,
+      });
       this.#scanAt = startedAt + Math.max(MAPPINGS_MS, MAPPINGS_REST_FACTOR * durationMs);
     } catch (error) {
       this.#scanAt = undefined;

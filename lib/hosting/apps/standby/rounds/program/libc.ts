@@ -60,6 +60,8 @@ export interface Status extends Attributes {
   readonly inode: bigint;
   readonly links: number;
   readonly size: number;
+  /** Whether it takes less space than its size, and so has holes. */
+  readonly isSparse: boolean;
   /** The ctime, in Unix milliseconds with a fraction. */
   readonly changedAt: number;
 }
@@ -263,6 +265,7 @@ function parseStatus(): Status {
     gid: view.getUint32(24, true),
     inode: view.getBigUint64(32, true),
     size: long(40),
+    isSparse: long(48) * 512 < long(40),
     changedAt: long(96) * 1_000 + view.getUint32(104, true) / 1_000_000,
     mtime: [long(112), view.getUint32(120, true)],
   };

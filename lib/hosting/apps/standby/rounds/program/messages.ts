@@ -23,7 +23,12 @@ export type Patch =
   & (
     | { readonly op: "remove" | "directory" | "fifo" }
     /** `block` patches follow. With `isDelta`, they are only those that differ. */
-    | { readonly op: "file"; readonly size: number; readonly isDelta: boolean }
+    | {
+      readonly op: "file";
+      readonly size: number;
+      readonly isDelta: boolean;
+      readonly isSparse: boolean;
+    }
     | { readonly op: "block"; readonly at: number }
     /** The target of a `link` has just been sent whole. */
     | { readonly op: "symlink" | "link"; readonly target: string }

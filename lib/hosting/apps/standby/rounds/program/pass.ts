@@ -137,14 +137,14 @@ export class Pass {
     const file = OpenFile.read(feed.locate(path));
     const status = owner.use(file)?.status();
     if (!file || status?.type !== "file") return void this.#lacking.add(parentOf(path));
-    const { size, changedAt, links } = status;
+    const { size, isSparse, changedAt, links } = status;
     silent.locate(path, status);
     if (size > REMEMBERED_FILE_BYTES) announce({ path, bytes: size });
     // A file with several names is sent whole, so that replaying its `link` patches is safe.
     if (links > 1 && mark === SUSPECT && await hasher.matchesFile(file, sent.get(path))) return;
     const known = mark === NEW || links > 1 ? undefined : await this.#knownBlocks(path, size);
     const first = mark === LOGGED && known ? await this.#unchangedBlocks(path, file, status) : 0;
-    const head = { op: "file", path, size, isDelta: known !== undefined } as const;
+    const head = { op: "file", path, size, isSparse, isDelta: known !== undefined } as const;
     const blocks = known ?? new Map();
     let hasBegun = mark !== SUSPECT || known === undefined;
     if (hasBegun) await this.#begin(head, mark);

@@ -92,10 +92,12 @@ export class Reader {
     }
   }
 
-  /** See `SilentWrites.update`. */
-  noteMappings(scan: MappingScan): void {
+  /** See `SilentWrites.update`. Returns its milliseconds, since a new mapping needs a walk. */
+  noteMappings(scan: MappingScan): number {
+    const startedAt = performance.now();
     this.#context.silent.update(scan);
     if (this.#context.feed.isDue) this.#tellOfChange();
+    return performance.now() - startedAt;
   }
 
   /** Whether the standby lacks any change but those of logs. It sends nothing. */

@@ -1,4 +1,5 @@
 /** Applies patches to the standby's files. It never follows a symbolic link among them. */
+import { Buffer } from "node:buffer";
 import { type BlockHasher, readBlocks } from "./blocks.ts";
 import {
   childrenOf,
@@ -16,6 +17,8 @@ import { type BlockHashes, type Frame, parentOf, type Patch, volumeOf } from "./
 
 /** Where a file is copied before it takes the place of its original. */
 const COPY = "copy";
+/** The size of the smallest hole on common file systems. */
+const PAGE_BYTES = 4_096;
 
 /** Which tree to write. */
 export type TreeOptions = {
@@ -32,6 +35,7 @@ export class Tree implements Disposable {
   #ready: string | undefined;
   /** The file that takes the next blocks. */
   #file: OpenFile | undefined;
+  #isSparse = false;
 
   constructor(options: TreeOptions) {
     this.#options = options;
@@ -39,13 +43,14 @@ export class Tree implements Disposable {
 
   /** Applies a patch. It is asynchronous only if it has to copy a file. */
   apply({ message: patch, data }: Frame<Patch>): Promise<void> | void {
-    if (patch.op === "block") return this.#file?.writeAt(patch.at, data);
+    if (patch.op === "block") return this.#write(patch.at, data);
     this[Symbol.dispose]();
     const place = this.#locate(patch.path);
     if (patch.op === "directory") return this.#prepare(patch.path);
     if (patch.op === "attributes") return this.#setAttributes(place, patch);
     this.#prepare(parentOf(patch.path));
     const old = statusOf(place);
+    this.#isSparse = patch.op === "file" && patch.isSparse;
     if (patch.op === "file" && patch.isDelta && old?.type === "file") {
       return this.#reopen(place, old, patch.size);
     }
@@ -153,9 +158,9 @@ export class Tree implements Disposable {
     if (links > 1) {
       remove(COPY);
       using original = OpenFile.read(place) as OpenFile;
-      using copy = OpenFile.write(COPY);
+      const copy = this.#open(COPY, size);
       for (const blocks of readBlocks(original, size)) {
-        for (const [index, bytes] of blocks) copy.writeAt(index * BLOCK_BYTES, bytes);
+        for (const [index, bytes] of blocks) this.#write(index * BLOCK_BYTES, bytes);
       }
       // The journal has only the blocks that change, so a power cut must not take the others.
       await copy.sync();
@@ -164,9 +169,21 @@ export class Tree implements Disposable {
     this.#open(place, newSize);
   }
 
-  #open(place: string, size: number): void {
+  /** Writes a block. In a sparse file it writes only the pages that differ, which keeps the holes. */
+  #write(at: number, block: Uint8Array): void {
+    if (!this.#isSparse) return this.#file?.writeAt(at, block);
+    for (let from = 0; from < block.length; from += PAGE_BYTES) {
+      const page = block.subarray(from, from + PAGE_BYTES);
+      const old = this.#file?.readAt(at + from, new Uint8Array(page.length));
+      if (old && Buffer.compare(old, page) !== 0) this.#file?.writeAt(at + from, page);
+    }
+  }
+
+  #open(place: string, size: number): OpenFile {
+    this[Symbol.dispose]();
     this.#file = OpenFile.write(place);
     this.#file.truncate(size);
+    return this.#file;
   }
 }
 
