@@ -26,6 +26,8 @@ export const MACHINE_RETRY_MS = 500;
 export const MACHINE_SETTLE_MS = 5_000;
 /** Milliseconds from a drain to the removal: those checks drop a server after 6 s. */
 export const MACHINE_DRAINED_MS = 10_000;
+/** Milliseconds of age up to which a standby still gets rounds: slow ones are 100 s apart. */
+export const MACHINE_STANDBY_AGE_MS = 120_000;
 /** Seconds that the listeners of a port check last, in case the command is interrupted. */
 export const PROBE_SECONDS = 120;
 /** Milliseconds that a host's clock may be from ours: members warn from one minute. */

@@ -21,7 +21,7 @@ const OPTIONAL_TOOLS: Readonly<Record<string, string>> = {
 /** The steps that raise limits of the kernel, and what happens without each. */
 const KERNEL_LIMITS: Readonly<Record<string, string>> = {
   pipes: "with several images, large transfers may be slower",
-  inotify: "the standby of a volume with many directories or changes may be slower",
+  inotify: "the standby of a volume with many directories or changes may fail",
 };
 
 /** What a host is to get. */

@@ -7,7 +7,7 @@ import type { MemberView } from "../../../base/wire/mod.ts";
 import type { VolumeView } from "../../../hosting/apps/protocol/mod.ts";
 import { failure } from "./checks.ts";
 import type { Cluster } from "./cluster.ts";
-import { MACHINE_RETRY_MS } from "./limits.ts";
+import { MACHINE_RETRY_MS, MACHINE_STANDBY_AGE_MS } from "./limits.ts";
 
 type Member = Pick<MemberView, "id" | "name">;
 
@@ -31,7 +31,7 @@ export async function awaitStandbys(cluster: Cluster, member: Member): Promise<v
 
 /**
  * Waits until the standbys that involve a member are ready, or throws. A drain would otherwise copy
- * whole volumes to a third member, or fail. A standby that no member can take does not count.
+ * whole volumes to a third member, or fail.
  */
 export async function requireStandbys(
   cluster: Cluster,
@@ -43,7 +43,7 @@ export async function requireStandbys(
   while (true) {
     const { apps } = await cluster.apps();
     const unready = unreadyStandbys(member, apps.flatMap(({ volumes = [] }) => volumes))
-      .find(({ standby }) => standby?.state !== "unplaced");
+      .find(blocksDrain);
     if (unready === undefined) return;
     if (clock.now() >= giveUpAt) {
       throw failure(`The standby of ${unready.app} is not ready: see muster volume list`);
@@ -94,7 +94,18 @@ export function standbyWarnings(
 
 /** Whether a standby is likely to become ready without an operator. */
 function isSettling({ standby }: VolumeView): boolean {
-  return standby?.state === "away" || standby?.problem === undefined;
+  const { state, isInSync, problem } = standby ?? {};
+  return state === "away" || (state === "behind" && isInSync === false) || problem === undefined;
+}
+
+/**
+ * Whether a drain must wait for an unready standby. It need not if no member can take the standby,
+ * or if that gets rounds and merely stays out of sync: a handover loses nothing even then.
+ */
+function blocksDrain({ standby, movingTo }: VolumeView): boolean {
+  const { state, staysBehind, ageMs } = standby ?? {};
+  if (state !== "behind" || !staysBehind || movingTo) return state !== "unplaced";
+  return (ageMs ?? Infinity) > MACHINE_STANDBY_AGE_MS;
 }
 
 /** The files of a volume on its holder, the member that runs the application. */

@@ -1,6 +1,12 @@
-import { assertEquals, assertMatch } from "@std/assert";
+import { assertEquals, assertMatch, assertRejects } from "@std/assert";
+import type { Cluster } from "../../../../lib/cli/commands/machine/cluster.ts";
 import { volumeProblems } from "../../../../lib/cli/commands/machine/remove.ts";
-import { standbyWarnings, unreadyStandbys } from "../../../../lib/cli/commands/machine/standbys.ts";
+import {
+  awaitStandbys,
+  requireStandbys,
+  standbyWarnings,
+  unreadyStandbys,
+} from "../../../../lib/cli/commands/machine/standbys.ts";
 import type { StandbyView, VolumeView } from "../../../../lib/hosting/apps/protocol/mod.ts";
 
 const HOLDER = { id: "a", name: "ada", state: "alive" } as const;
@@ -51,4 +57,34 @@ Deno.test("a restart waits only for the unready standbys that involve its member
   assertEquals(unreadyStandbys(STANDBY, filling), filling);
   assertEquals(unreadyStandbys(OTHER, filling), []);
   assertEquals(unreadyStandbys(HOLDER, volumesWith("current")), []);
+});
+
+/** A cluster whose standby goes through these views, one for each query. Its waits end at once. */
+function clusterWith(views: Partial<StandbyView>[], warnings: string[] = []): Cluster {
+  const setTimer = (_ms: number, callback: () => void) => {
+    queueMicrotask(callback);
+    return { cancel() {} };
+  };
+  const context = { ports: () => ({ clock: { now: () => 0, setTimer } }) };
+  const next = () => volumesWith("current", views.shift());
+  return {
+    session: { context, startMs: 1_000, warn: (text: string) => warnings.push(text) },
+    apps: () => Promise.resolve({ apps: [{ volumes: next() }] }),
+    standbyVolumes: () => Promise.resolve(next()),
+  } as unknown as Cluster;
+}
+
+Deno.test("a reboot goes on if a standby gets rounds, but cannot get in sync", async () => {
+  const behind = { state: "behind", isInSync: false, ageMs: 9_000 } as const;
+  await requireStandbys(clusterWith([{ ...behind, staysBehind: true }]), HOLDER, 0);
+  for (const view of [behind, { ...behind, staysBehind: true, ageMs: 400_000 }] as const) {
+    await assertRejects(() => requireStandbys(clusterWith([view]), HOLDER, 0), Error, "not ready");
+  }
+});
+
+Deno.test("an upgrade waits for a standby that has just restarted to get in sync", async () => {
+  const behind = { state: "behind", isInSync: false, problem: "a round to grace failed" } as const;
+  const warnings: string[] = [];
+  await awaitStandbys(clusterWith([behind, behind, { isInSync: true }], warnings), HOLDER);
+  assertEquals(warnings, []);
 });
