@@ -27,7 +27,7 @@ const STATES: Readonly<Record<StandbyView["state"], string>> = {
 /** What `wait` promises and what it leaves out, as two sentences. */
 export const WAIT_TEXT: string = "Responses to POST, PUT, PATCH and DELETE wait for the standby, " +
   "so a failover loses no acknowledged write. That does not cover the latest writes of jobs and " +
-  "WebSockets, or data in memory";
+  "WebSockets, those through tcp ports, or data in memory";
 
 /** A standby's member, state and age, as a clause. */
 export function standbyText(view: StandbyView): string {
@@ -51,7 +51,7 @@ export function failoverText(app: string, failover: StandbyFailover): string {
   const { from, to, lostSince, wasInSync, loss } = failover;
   const cause = loss === undefined ? "" : `. The cause was that the files on ${from} ${loss}`;
   const writes = wasInSync
-    ? "no acknowledged write was lost. Other writes, as of jobs and WebSockets,"
+    ? "no acknowledged write was lost. Other writes, such as those of jobs and WebSockets,"
     : "writes";
   return `${app} has failed over from ${from} to its standby on ${to}: ${writes} since ` +
     `${isoTime(lostSince)} may be missing, and so may data that its programs had not saved${cause}`;

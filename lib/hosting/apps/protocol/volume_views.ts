@@ -86,8 +86,6 @@ export interface StandbyView {
   readonly isInSync?: boolean;
   /** Set if it has had a round, and has not been in sync for a while. */
   readonly staysBehind?: true;
-  /** The file that has lately kept it behind, or made responses slow. */
-  readonly slowFile?: { readonly path: string; readonly bytes: number };
   /** Why rounds fail or it cannot take over, and what to do, in one line. */
   readonly problem?: string;
   /** Set if the holder has failed, and only `muster volume adopt` would promote the standby. */

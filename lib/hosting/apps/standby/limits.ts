@@ -44,13 +44,15 @@ export const RESYNC_FIRST_MS = 2_000;
 export const RESYNC_FACTOR = 4;
 /** Milliseconds to which it grows at most, since a failover needs a command meanwhile. */
 export const RESYNC_MAX_MS = 300_000;
-/** Milliseconds in sync after which it starts over: one stall in such a time is tolerable. */
+/** Milliseconds in sync after which that time resets: one stall a minute is tolerable. */
 export const STABLE_SYNC_MS = 60_000;
+/** Milliseconds from a slow round to the next try, at most: each may pause the programs for 1 s. */
+export const RESYNC_REST_MS = 15_000;
 /** Milliseconds behind until that is a problem: it outlasts two back-offs, and a node's restart. */
 export const STAYS_BEHIND_MS = 30_000;
 /** Milliseconds of waiting from which a response counts as slow: a visitor notices that. */
 export const SLOW_HOLD_MS = 250;
-/** Milliseconds of waiting for a large file that are a stall: a visitor would not bear many. */
+/** Milliseconds of waiting for a large file that count as a stall: half a quick round. */
 export const STALLED_HOLD_MS = 500;
 /** Stalls in a row until a standby counts as behind: one large upload may cause two. */
 export const STALLS = 3;

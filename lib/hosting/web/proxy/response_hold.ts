@@ -4,7 +4,7 @@ import { BodyBuffer } from "./body_buffer.ts";
 import type { BodySource, ResponseHead } from "./message_types.ts";
 
 /**
- * Keeps back the parts of a response from which a client may conclude that its write is stored: the
+ * Holds back the parts of a response from which a client may conclude that its write is stored: the
  * head, the last bytes of a body with a length, and the end. Each needs a confirmation that was
  * requested after it arrived. The middle of a body waits only behind the head.
  *

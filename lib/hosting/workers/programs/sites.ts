@@ -92,7 +92,7 @@ export class Sites {
     );
     const prefixedSites = [...this.#prefixes.values(), prefixesOf(reserved)].flat();
     const startingSites = reserved.flatMap(startingSitesOf);
-    // Programs may outlast their release, so this is no option of their routes.
+    // This is no route option, because an unchanged program keeps its route during a deploy.
     const awaitedStandbys = [...this.#sites.values()]
       .flatMap((sites) => sites.find((site) => site.awaitedStandby)?.awaitedStandby ?? []);
     void this.#web.describe({ secureSites, prefixedSites, startingSites, awaitedStandbys });

@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { type Json, type JsonObject, type NodeId, sleep } from "../../../../lib/base/core/mod.ts";
+import { ClusterVersion } from "../../../../lib/cluster/state/mod.ts";
 import { StandbyKeeper } from "../../../../lib/hosting/apps/master/standby/mod.ts";
 import { HOLD_MS } from "../../../../lib/hosting/apps/standby/limits.ts";
 import { OutgoingRounds } from "../../../../lib/hosting/apps/standby/member/outgoing_rounds.ts";
@@ -75,13 +76,26 @@ Deno.test("the checks catch a response that does not wait", async () => {
   await assertRejects(checkIsolatedHolder, Error, "an acknowledged write is lost");
 });
 
-Deno.test("a plan says when responses begin to wait, and what that leaves out", async () => {
+Deno.test("a plan says when responses begin to wait, which needs cluster version 9", async () => {
   using world = await StandbyWorld.start();
   const programs = { app: { ...DAEMON, http: { port: 8080 } } };
   const plan = (standby: Json) =>
     world.deploy({ version: "v1" }, { ...STANDBY_FILE, standby, programs }, "--dry-run");
   assertRun(await plan(true), 0, "loses no acknowledged write", "jobs and", "standby as in sync");
   assertRun(await plan({ wait: false }), 0, "asynchronous standby as ready");
+
+  // A member of 0.8.0 would refuse the field, and its proxy would hold nothing.
+  const status = { current: 8, behind: ["node2"] };
+  using _old = inject(ClusterVersion.prototype, "read", () => () => Promise.resolve(status));
+  using _unknown = inject(ClusterVersion.prototype, "require", (require) => {
+    return function (this: ClusterVersion, version, feature) {
+      return require.call({ known: 8, read: () => this.read() }, version, feature);
+    };
+  });
+  assertRun(await plan(true), 0, "asynchronous standby as ready");
+  for (const wait of [true, false]) {
+    assertRun(await plan({ wait }), 1, '"wait" needs Muster 0.9.0 on every member');
+  }
 });
 
 Deno.test("a dead standby delays responses once, and is in sync after its return", async () => {
@@ -158,7 +172,7 @@ Deno.test("a large file stalls responses ever more rarely, and status names it",
     holds.filter((ms, at) => ms >= HOLD_MS && (holds[at - 1] ?? 0) < HOLD_MS).length;
   assertEquals(stalls(await holdsDuring(world, 45_000)), 1);
   const status = await world.run("status");
-  assertRun(status, 0, "copying files/video (2048 MiB) keeps it from", '{"wait": false}');
+  assertRun(status, 0, 'copying "files/video" (2048 MiB) keeps it from', '{"wait": false}');
   assertStringIncludes(await world.succeed("status", "--json"), "STANDBY_FAILING");
 
   // Now rounds are quick whenever no response waits for them.

@@ -47,7 +47,7 @@ export class Holder {
     this.#fence = isolates ? processes.openFence?.(app, this.#lease) : undefined;
     this.#rounds = this.#fence && new OutgoingRounds(context, copies, this.#fence, {
       ended: () => {
-        // In sync, each response may have a round of its own, and the master waits for none.
+        // In sync, each response may cause a round, and the master needs no report of those.
         const { isInSync, isEligible, handover } = context.assignment().standby ?? {};
         if (!isInSync || !isEligible || handover) this.#reportSoon();
       },

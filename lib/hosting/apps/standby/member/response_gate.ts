@@ -48,7 +48,7 @@ export class ResponseGate {
   #standbyKey: string | undefined;
   /** What the last report said of the rounds. */
   #reported: Pick<HolderReport, "round" | "failure"> = {};
-  /** When each of the stalls ended that responses have had in a row. */
+  /** The end times of the latest consecutive *stalls*: long waits for a large file. */
   #stalls: Millis[] = [];
   #slow: { readonly file: NonNullable<HolderReport["slowFile"]>; readonly at: Millis } | undefined;
 
@@ -69,7 +69,7 @@ export class ResponseGate {
     const { node: { ports: { clock } }, over } = this.#context;
     if (over.aborted) throw this.#refusal();
     this.#follow();
-    if (this.#sync.phase === "behind") return;
+    if (this.#sync.phase === "behind" || !this.#isUsed) return;
     const startedAt = clock.now();
     const response = Promise.withResolvers<void>();
     const giveUp = () => this.#held.has(response) && this.#leave();
@@ -86,17 +86,16 @@ export class ResponseGate {
     }
   }
 
-  /** Adds to a report that has this `status` of the rounds. */
-  report(status: Pick<HolderReport, "round" | "failure">): SyncReport {
+  /** Returns its part of a report to the master. `status` is the part about the rounds. */
+  report(status: Pick<HolderReport, "round" | "failure">): SyncReport | undefined {
     const { clock } = this.#context.node.ports;
     this.#follow();
     // The standby has lost a round, as when its disk was restored.
     if ((status.round?.number ?? 0) < (this.#reported.round?.number ?? 0)) this.#leave();
     this.#reported = status;
-    const sync = this.#sync;
     // A master of 0.8.0 would refuse these fields, but it has no release that waits.
-    const isUsed = this.#releases().some((each) => standbyOptionsOf(each)?.wait);
-    if (!isUsed) return { fields: {}, granted() {} };
+    if (!this.#isUsed) return undefined;
+    const sync = this.#sync;
     const { file: slowFile, at = -Infinity } = this.#slow ?? {};
     const fields = {
       ...sync.phase === "in-sync" && { isInSync: true },
@@ -124,7 +123,7 @@ export class ResponseGate {
     refuse();
   }
 
-  /** Sends rounds for as long as each brings the next phase. */
+  /** Sends the rounds that lead from `behind` to `in-sync`. */
   async #tryRounds(): Promise<void> {
     const { clock } = this.#context.node.ports;
     while (wantsRound(this.#sync, clock.now()) && this.#mayTry()) {
@@ -135,7 +134,6 @@ export class ResponseGate {
       if (!isConfirmed) return;
       const isQuick = !this.#noteWait(startedAt) && clock.now() - startedAt < QUICK_ROUND_MS;
       this.#sync = afterRound(this.#sync, asked, isQuick, clock.now());
-      if (this.#sync === asked) return;
       if (this.#sync.phase === "in-sync") this.#reportSoon();
     }
   }
@@ -146,7 +144,7 @@ export class ResponseGate {
       this.#reported.failure === undefined;
   }
 
-  /** Starts over for another standby or generation, and leaves if not every response is held. */
+  /** Starts over for another standby or generation, and stops holding if a release cannot sync. */
   #follow(): void {
     const { node: { ports: { clock } }, assignment } = this.#context;
     const { member, volumes = {}, isInSync = false } = assignment().standby ?? {};
@@ -154,7 +152,7 @@ export class ResponseGate {
     if (key !== this.#standbyKey) {
       this.#standbyKey = key;
       this.#reported = {};
-      // A response that is held by now may have given up on its round.
+      // A held response may have given up on its round, and then only `leaving` releases it.
       this.#sync = beginSync(isInSync && this.#held.size === 0, clock.now());
     }
     if (isHolding(this.#sync) && !this.#canSync()) this.#leave();
@@ -170,6 +168,11 @@ export class ResponseGate {
     const { standby } = this.#context.assignment();
     return standby?.holder.id === this.#context.node.id &&
       this.#releases().every((application) => canSync(standby, application));
+  }
+
+  /** Whether a release here has `wait`. */
+  get #isUsed(): boolean {
+    return this.#releases().some((application) => standbyOptionsOf(application)?.wait);
   }
 
   /** The releases that have workers here, or are about to. */

@@ -63,10 +63,15 @@ export function releasesInUse(record: AppRecord): (Application | undefined)[] {
   return isPreparing ? [live] : [live, releaseOf(record, rollout.to)?.application];
 }
 
-/** Whether a release's responses wait for rounds, and those have all its volumes. */
+/** Whether a release's responses wait for rounds, and the rounds copy all its volumes. */
 export function canSync({ volumes }: StandbyRecord, application: Application | undefined): boolean {
   return standbyOptionsOf(application)?.wait === true &&
     defaultVolumesOf(application).every((name) => Object.hasOwn(volumes, name));
+}
+
+/** Whether `canSync` holds for every release that may have processes. */
+export function canAllSync(record: AppRecord, standby: StandbyRecord): boolean {
+  return releasesInUse(record).every((application) => canSync(standby, application));
 }
 
 /** Whether the standby would replace a failed holder without a command. */

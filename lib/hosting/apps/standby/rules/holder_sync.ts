@@ -2,8 +2,8 @@
  * Decides when the holder (the member that has the volumes) holds responses for its standby.
  *
  * While the record says `isInSync`, the standby has every change that was made before a released
- * response. So the holder releases a response without a round only in the phase `behind`, which it
- * enters once the master has answered a report of `leaving`.
+ * response. So the holder releases a response without a *round* (a transfer of the changes) only in
+ * the phase `behind`, which it enters once the master has answered a report of `leaving`.
  *
  *     holding ── a round has followed ──► in-sync
  *      ▲  │                                  │
@@ -13,7 +13,13 @@
  *     rounds are quick again
  */
 import type { Millis } from "../../../../base/core/mod.ts";
-import { RESYNC_FACTOR, RESYNC_FIRST_MS, RESYNC_MAX_MS, STABLE_SYNC_MS } from "../limits.ts";
+import {
+  RESYNC_FACTOR,
+  RESYNC_FIRST_MS,
+  RESYNC_MAX_MS,
+  RESYNC_REST_MS,
+  STABLE_SYNC_MS,
+} from "../limits.ts";
 
 /** A holder's phase. Each change makes a new object, so a late answer can tell that it is late. */
 export interface HolderSync {
@@ -22,6 +28,8 @@ export interface HolderSync {
   readonly since: Millis;
   /** For how long it stays behind, at least. */
   readonly backoffMs: Millis;
+  /** While it is behind: when it may next try a round. */
+  readonly retryAt: Millis;
 }
 
 /**
@@ -29,7 +37,7 @@ export interface HolderSync {
  * outdated, and a report of an earlier run may still be in flight.
  */
 export function beginSync(isInSync: boolean, now: Millis): HolderSync {
-  return { phase: isInSync ? "holding" : "leaving", since: now, backoffMs: 0 };
+  return { phase: isInSync ? "holding" : "leaving", since: now, backoffMs: 0, retryAt: now };
 }
 
 /** Whether responses wait for rounds, and no report asks to end that. */
@@ -37,12 +45,12 @@ export function isHolding({ phase }: HolderSync): boolean {
   return phase === "holding" || phase === "in-sync";
 }
 
-/** Asks to stop holding. Each time that this comes soon after the last, it stays behind longer. */
+/** Asks to stop holding. The back-off grows if the standby was in sync only briefly. */
 export function leaveSync(sync: HolderSync, now: Millis): HolderSync {
   if (!isHolding(sync)) return sync;
   const lastMs = now - sync.since < STABLE_SYNC_MS ? sync.backoffMs : 0;
   const backoffMs = Math.min(Math.max(RESYNC_FIRST_MS, RESYNC_FACTOR * lastMs), RESYNC_MAX_MS);
-  return { phase: "leaving", since: now, backoffMs };
+  return { phase: "leaving", since: now, backoffMs, retryAt: now + backoffMs };
 }
 
 /** The master has granted the lease for a report that was made in the state `reported`. */
@@ -51,11 +59,11 @@ export function afterGrant(sync: HolderSync, reported: HolderSync): HolderSync {
 }
 
 /** Whether a round could bring the next phase. */
-export function wantsRound({ phase, since, backoffMs }: HolderSync, now: Millis): boolean {
-  return phase === "holding" || (phase === "behind" && now >= since + backoffMs);
+export function wantsRound({ phase, retryAt }: HolderSync, now: Millis): boolean {
+  return phase === "holding" || (phase === "behind" && now >= retryAt);
 }
 
-/** The standby has every change from before a moment at which the state was `asked`. */
+/** The standby has confirmed a round that was requested in the state `asked`. */
 export function afterRound(
   sync: HolderSync,
   asked: HolderSync,
@@ -64,5 +72,7 @@ export function afterRound(
 ): HolderSync {
   if (sync !== asked) return sync;
   if (sync.phase === "holding") return { ...sync, phase: "in-sync" };
-  return sync.phase === "behind" && isQuick ? { ...sync, phase: "holding", since: now } : sync;
+  if (isQuick) return { ...sync, phase: "holding", since: now };
+  // A slow round may pause the programs, so the longer it is behind, the longer it rests.
+  return { ...sync, retryAt: now + Math.min(now - sync.since, RESYNC_REST_MS) };
 }

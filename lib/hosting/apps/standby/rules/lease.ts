@@ -14,14 +14,7 @@ import {
 } from "../../records.ts";
 import { HOLDER_LEASE_MS } from "../limits.ts";
 import type { ConfirmedRound, HolderReport } from "../messages.ts";
-import {
-  canSync,
-  currentStandby,
-  generationOf,
-  liveOptions,
-  releasesInUse,
-  withStandby,
-} from "./changes.ts";
+import { canAllSync, currentStandby, generationOf, liveOptions, withStandby } from "./changes.ts";
 
 /** The reported round, if it is of this generation and on this standby. */
 export function confirmedRound(
@@ -44,18 +37,18 @@ export function afterReport(record: AppRecord, report: HolderReport): AppRecord 
 }
 
 /**
- * Records whether the standby is in sync. Once the holder has the answer to `isInSync: false`, it
- * releases responses without rounds. So that report always raises the barrier, which voids any
- * earlier claim that is still in flight.
+ * Records whether the standby is in sync. Once a report of `isInSync: false` has got the lease, the
+ * holder releases responses without rounds. So that report always raises the barrier, which voids
+ * any earlier `isInSync: true` that is still in flight.
  */
 function followSync(record: AppRecord, report: HolderReport): AppRecord {
   const { standby } = record;
-  if (!standby) return record;
+  // A holder repeats its report until it gets the lease, and at once after a change of the record.
+  if (!standby || !mayHaveLease(record, standby.holder.id)) return record;
   if (report.isInSync === false) return withStandby(record, { ...standby, isInSync: undefined });
   const isProven = report.isInSync && confirmedRound(standby, report)?.barrier === standby.barrier;
-  if (!isProven || standby.isInSync) return record;
-  const isPossible = releasesInUse(record).every((each) => canSync(standby, each));
-  return isPossible ? { ...record, standby: { ...standby, isInSync: true } } : record;
+  if (!isProven || standby.isInSync || !canAllSync(record, standby)) return record;
+  return { ...record, standby: { ...standby, isInSync: true } };
 }
 
 function followRounds(record: AppRecord, report: HolderReport): AppRecord {

@@ -21,7 +21,7 @@ import {
   STANDBY_REPLACE_MS,
 } from "../limits.ts";
 import {
-  canSync,
+  canAllSync,
   currentStandby,
   liveMarkers,
   liveOptions,
@@ -125,9 +125,7 @@ function withoutPromotion(record: AppRecord): AppRecord {
 
 /** Ends "in sync" before a release starts whose responses would not wait for all its writes. */
 function followReleases(record: AppRecord, standby: StandbyRecord): AppRecord {
-  if (!standby.isInSync || releasesInUse(record).every((each) => canSync(standby, each))) {
-    return record;
-  }
+  if (!standby.isInSync || canAllSync(record, standby)) return record;
   return withStandby(record, { ...standby, isInSync: undefined });
 }
 

@@ -8,7 +8,7 @@ import type { StandbyView } from "../../protocol/mod.ts";
 import { type AppRecord, releaseOf, type StandbyRecord } from "../../records.ts";
 import { HOLDER_LEASE_MS, STAYS_BEHIND_MS } from "../limits.ts";
 import { UNWRITABLE } from "../messages.ts";
-import { currentStandby, liveOptions, takesOver } from "./changes.ts";
+import { canAllSync, currentStandby, liveOptions, takesOver } from "./changes.ts";
 import { confirmedRound } from "./lease.ts";
 import type { StandbyObserved } from "./observed.ts";
 import { promotionObstacle } from "./takeover.ts";
@@ -20,7 +20,7 @@ export function standbyView(record: AppRecord, observed: StandbyObserved): Stand
   const options = liveOptions(record);
   if (options === undefined) return undefined;
   const standby = currentStandby(record);
-  const sync = options.wait ? syncOf(standby, observed) : {};
+  const sync = options.wait ? syncOf(record, standby, observed) : {};
   if (standby === undefined) {
     return { member: null, state: "filling", ageMs: null, pausedMs: null, ...sync };
   }
@@ -47,11 +47,13 @@ export function standbyView(record: AppRecord, observed: StandbyObserved): Stand
 }
 
 function syncOf(
+  record: AppRecord,
   standby: StandbyRecord | undefined,
   { waitedMs }: StandbyObserved,
 ): SyncView {
   const isInSync = standby?.isInSync === true && !standby.needsAdoption;
-  const staysBehind = !isInSync && standby?.hasRound && waitedMs >= STAYS_BEHIND_MS;
+  const isExpected = standby?.hasRound && canAllSync(record, standby);
+  const staysBehind = !isInSync && isExpected && waitedMs >= STAYS_BEHIND_MS;
   return { isInSync, ...staysBehind && { staysBehind } };
 }
 
@@ -63,8 +65,8 @@ function syncProblemOf(
   const file = observed.report?.slowFile;
   if (isInSync === undefined || hasHolderFailed(observed) || !(file || staysBehind)) return;
   const cause = file
-    ? `copying ${file.path} (${formatMebibytes(file.bytes)})`
-    : "the time that rounds take";
+    ? `copying ${JSON.stringify(file.path)} (${formatMebibytes(file.bytes)})`
+    : "a slow or failed round";
   return `${cause} ${isInSync ? "has made responses slow" : "keeps it from being in sync"}. If ` +
     'that lasts, keep large files that change elsewhere, or set "standby": {"wait": false}';
 }
