@@ -1,5 +1,10 @@
-import { assertEquals } from "@std/assert";
-import { COMPARED_BLOCK_BYTES } from "../../../lib/hosting/backups/member/consistency/limits.ts";
+import { assert, assertEquals } from "@std/assert";
+import { LEASE_STEP_MS, LEASE_TTL_MS } from "../../../lib/base/core/limits.ts";
+import {
+  BACKUP_PAUSE_MS,
+  COMPARED_BLOCK_BYTES,
+} from "../../../lib/hosting/backups/member/consistency/limits.ts";
+import { stageMoment } from "../../../lib/hosting/backups/member/consistency/moment.ts";
 import { type Pass, Stage } from "../../../lib/hosting/backups/member/consistency/stage.ts";
 import { inFolder, namesIn } from "../../support/in_folder.ts";
 
@@ -44,5 +49,36 @@ Deno.test("a pause skips quiet files and the start of a log, until one has chang
     stage.finish();
     assertEquals(namesIn(`${home}/copies/files`), ["log", "quiet"]);
     assertEquals([staged("log"), staged("quiet")], [`c${start} appended`, "changed"]);
+    return Promise.resolve();
+  }));
+
+Deno.test("a program keeps a lock with the default TTL through the longest pause", () => {
+  // The pause may begin just before the renewal, which is due after a third of the TTL.
+  assert(LEASE_TTL_MS / 3 + BACKUP_PAUSE_MS < LEASE_TTL_MS - LEASE_STEP_MS);
+});
+
+Deno.test("programs are not paused if the passes of a pause cannot fit into it", () =>
+  inFolder((folder) => {
+    let now = 0;
+    using stack = new DisposableStack();
+    performance.now = () => now += 0.6 * BACKUP_PAUSE_MS;
+    stack.defer(() => Reflect.deleteProperty(performance, "now"));
+    // Without a sandbox, a pause needs two passes.
+    for (const isIsolated of [true, false]) {
+      const home = `${folder}/${isIsolated}`;
+      Deno.mkdirSync(`${home}/data`, { recursive: true });
+      recordBulk(home, []);
+      let pauses = 0;
+      const [overlay] = stageMoment([home], Infinity, {
+        isIsolated,
+        mapped() {
+          Deno.writeTextFileSync(`${home}/data/log`, "entry", { append: true });
+          return [];
+        },
+        pause: () => ++pauses > 0,
+        resume: () => true,
+      });
+      assertEquals([pauses, overlay?.tear?.cause], isIsolated ? [1, undefined] : [0, "slow"]);
+    }
     return Promise.resolve();
   }));

@@ -10,7 +10,7 @@ const TEARS: Readonly<Record<Tear["cause"], string>> = {
   busy: "keeps changing, and its writer could not be paused: run that as a program of the " +
     "application, on a member with --isolate",
   room: `has changed, and the disk lacks room for a copy: free some space, or ${USE_COMMAND}`,
-  name: "appeared or moved during the backup, and its name is not UTF-8: rename it",
+  name: "changed or moved during the backup, and its path is not UTF-8: rename it",
   access: "cannot be read: change its owner or mode",
 };
 
@@ -25,7 +25,7 @@ export function undecodableNote(
   { undecodable }: ConsistencyReports["prepare"],
 ): string | undefined {
   return undecodable &&
-    `paths and links that are not UTF-8, like ${undecodable}, are stored unchecked`;
+    `links that are not UTF-8 or have such a path may not be restored exactly: see ${undecodable}`;
 }
 
 /** Why an application's volumes are not one moment. `file` is `VOLUME/PATH`. */

@@ -39,14 +39,15 @@ export class Bulk {
     return this.entries.get(path) === fingerprint;
   }
 
-  /** Whether it has a path that is not UTF-8. restic and Deno replace bad bytes differently. */
+  /** Whether it has a path that is not UTF-8. */
   hasUndecodable(path: string): boolean {
     this.#undecodable ??= new Set(this.entries.keys().filter(isUndecodable).map(comparable));
     return this.#undecodable.has(comparable(path));
   }
 }
 
-function comparable(path: string): string {
+/** A path without the difference in how restic and Deno replace bytes that are not UTF-8. */
+export function comparable(path: string): string {
   return path.replace(/\ufffd+/g, "\ufffd");
 }
 

@@ -20,9 +20,12 @@ export const BUSY_MS = 60_000;
 export const EXCLUDED_FILES = 256;
 /** Milliseconds of a pause that users hardly notice, so that shortening it is not worth a pass. */
 export const QUICK_PAUSE_MS = 200;
-/** Milliseconds of the longest pause: several gigabytes are compared, and few clients time out. */
-export const BACKUP_PAUSE_MS = 10_000;
-/** Passes before a pause that wait for a quick one, as between two checkpoints of a database. */
+/**
+ * Milliseconds of the longest pause. A paused program cannot renew its leases, and one with the
+ * default TTL may have only 6.5 s left.
+ */
+export const BACKUP_PAUSE_MS = 6_000;
+/** Extra passes before a pause, until one is quick, as between two checkpoints of a database. */
 export const REHEARSALS = 3;
-/** Pauses in one backup. Each failed one rules out a shortcut, and the last takes none. */
+/** Pauses in one backup. The next one avoids the shortcuts that failed, and the last takes none. */
 export const PAUSES = 4;

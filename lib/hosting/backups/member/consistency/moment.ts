@@ -19,7 +19,7 @@ export interface Programs {
   resume(): boolean;
 }
 
-/** For each volume, the size of its overlay, and why that is not the moment. */
+/** For each volume, the size of its overlay, and a `tear` unless that is one moment. */
 export type Overlays = ReturnType<Stage["finish"]>[];
 
 /** Makes the overlay in each of these home directories. */
@@ -42,44 +42,53 @@ class MomentSearch {
     this.#latest = { isSettled: () => false, checks: undefined, room: { bytes: room } };
   }
 
-  /** Returns nothing once the latest pass is one moment. */
+  /** Returns `undefined` once the latest pass is one moment, or else the file that prevents it. */
   run(): Tear | undefined {
     if (!this.#catchUp().changed) return undefined;
     for (let attempt = 1;; attempt++) {
       const { changed } = this.#catchUp();
       if (changed === undefined) return undefined;
-      const isHasty = this.#latestMs > QUICK_PAUSE_MS && attempt < PAUSES;
+      const takesShortcuts = this.#latestMs > QUICK_PAUSE_MS && attempt < PAUSES;
       for (let count = 0; count < REHEARSALS && this.#latestMs > QUICK_PAUSE_MS; count++) {
-        this.#catchUp(isHasty);
+        this.#catchUp(takesShortcuts);
       }
-      const outcome = this.#latestMs > BACKUP_PAUSE_MS ? "slow" : this.#passInPause(isHasty);
+      const fits = this.#latestMs * (this.#programs.isIsolated ? 1 : 2) <= BACKUP_PAUSE_MS;
+      const outcome = fits ? this.#passInPause(takesShortcuts) : "slow";
       if (outcome === "moment") return undefined;
       if (outcome === "slow" || attempt === PAUSES) return { ...changed, cause: outcome };
     }
   }
 
-  #passInPause(isHasty: boolean): "moment" | "slow" | "busy" {
+  #passInPause(takesShortcuts: boolean): "moment" | "slow" | "busy" {
     const startedAt = performance.now();
     const isPaused = this.#programs.pause(BACKUP_PAUSE_MS);
-    if (isPaused) this.#pass(isHasty);
-    // A second pass finds writers outside the pause. A sandbox has none, so it must be quick there.
+    if (isPaused) this.#pass(takesShortcuts);
+    // A second pass detects writers that were not paused. With sandboxes those are unlikely, so it
+    // runs only if it is quick.
     const confirms = !this.#programs.isIsolated || this.#latestMs <= QUICK_PAUSE_MS;
-    const isStill = isPaused && !(confirms && this.#pass(isHasty).changed);
+    const isStill = isPaused && !(confirms && this.#pass(takesShortcuts).changed);
     const hasHeld = this.#programs.resume();
     if (!hasHeld && performance.now() - startedAt >= BACKUP_PAUSE_MS) return "slow";
-    // All checks run, since each one that fails rules out its shortcut.
+    // Every check must run, because a failed one turns its shortcut off for the next pause.
     const isRight = hasHeld && isStill && !this.#latest.checks?.filter((check) => !check()).length;
     return isRight ? "moment" : "busy";
   }
 
   /** Makes a pass while the programs run. Files that have settled meanwhile need no further one. */
-  #catchUp(isHasty = false): Pass {
-    return this.#pass(isHasty, settledTest({ since: Date.now(), mapped: this.#programs.mapped() }));
+  #catchUp(takesShortcuts = false): Pass {
+    return this.#pass(
+      takesShortcuts,
+      settledTest({ since: Date.now(), mapped: this.#programs.mapped() }),
+    );
   }
 
-  #pass(isHasty: boolean, isSettled = this.#latest.isSettled): Pass {
+  #pass(takesShortcuts: boolean, isSettled = this.#latest.isSettled): Pass {
     const startedAt = performance.now();
-    const pass: Pass = { isSettled, checks: isHasty ? [] : undefined, room: this.#latest.room };
+    const pass: Pass = {
+      isSettled,
+      checks: takesShortcuts ? [] : undefined,
+      room: this.#latest.room,
+    };
     for (const stage of this.#stages) stage.update(pass);
     this.#latestMs = performance.now() - startedAt;
     return this.#latest = pass;

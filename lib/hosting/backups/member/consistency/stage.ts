@@ -1,6 +1,6 @@
 /** Stages what a volume's bulk lacks, in *passes* over the volume, and makes the overlay of it. */
 import { basename, dirname } from "node:path";
-import { Bulk } from "./bulk.ts";
+import { Bulk, comparable } from "./bulk.ts";
 import { Copy } from "./copies.ts";
 import {
   childOf,
@@ -31,7 +31,10 @@ export interface Tear {
 export interface Pass {
   /** See `settledTest`. */
   readonly isSettled: (info: Deno.FileInfo) => boolean;
-  /** If set, the pass skips work that is probably needless, and adds checks that it was. */
+  /**
+   * If set, the pass takes shortcuts: it skips unchanged files and the start of growing ones. For
+   * each it adds a check, to run after the pause, that the skipped data has not changed.
+   */
   readonly checks: (() => boolean)[] | undefined;
   /** The disk space that is left for copies. */
   readonly room: { bytes: number };
@@ -80,6 +83,7 @@ export class Stage {
    * deletes nothing: the bulk may have the file under an old name.
    */
   finish(): { bytes: number; tear: Tear | undefined } {
+    this.#checkUndecodable();
     const copies = `${this.#home}/copies`;
     const sparse = new Set(readJson(`${copies}/sparse.json`));
     const sizes = new Map<string, number>();
@@ -100,6 +104,23 @@ export class Stage {
     Deno.writeTextFileSync(`${copies}/deleted.json`, JSON.stringify([...deleted]));
     Deno.writeTextFileSync(`${copies}/sparse.json`, JSON.stringify([...sparse]));
     return { bytes: sizes.values().reduce((sum, bytes) => sum + bytes, 0), tear: this.#unstaged };
+  }
+
+  /** Passes cannot open a path that is not UTF-8, so `find` says whether one has changed. */
+  #checkUndecodable(): void {
+    const stored = [...this.#bulk.entries.keys().filter(isUndecodable)];
+    if (stored.length === 0) return;
+    const args = ["data", "-cnewer", "copies/work/before.json", "-printf", "%P\\0"];
+    const { stdout } = new Deno.Command("find", { args, cwd: this.#home }).outputSync();
+    const changed = new TextDecoder().decode(stdout).split("\0")
+      .find((path) => isUndecodable(path) && !statOf(this.#fileOf(path)));
+    // A deletion inside such a directory changes that, so only the topmost names are left.
+    const deleted = stored.find((path) =>
+      !isUndecodable(dirname(path)) && this.#entries.get(dirname(path))?.names?.values()
+        .every((name) => comparable(name) !== comparable(basename(path)))
+    );
+    const path = changed ?? deleted;
+    if (path !== undefined) this.#unstaged ??= { home: this.#home, path, cause: "name" };
   }
 
   /** `isInPlace` is about the entry's directory: see `Bulk.isInPlace`. */
@@ -130,7 +151,7 @@ export class Stage {
     const maySkip = pass.checks && isInPlace && !this.#hasMisjudged;
     for (const { name, isFile } of listed) {
       const path = childOf(directory, name);
-      // A file that has not changed since before restic's read will hardly do so just now.
+      // A file that is unchanged since before restic's read is unlikely to change now.
       const isQuiet = maySkip && isFile && !this.#previous.has(path) &&
         this.#bulk.entries.has(path);
       try {
