@@ -157,19 +157,9 @@ async function programsAndLogs(muster: Operator): Promise<void> {
 
 async function backups(muster: Operator): Promise<void> {
   await muster.ok("backups setup --every 2h --keep-daily 9");
-  const { master, members } = JSON.parse(await muster.ok("members --json"));
-  if (members.find(({ id }: { id: string }) => id === master).name === "ada") {
-    // This version's master knows that the last release does not read a volume as of one moment.
-    await muster.says(
-      "backups run",
-      /^Missed .*notes\/files: grace runs Muster 0\.8.*\n.* partial/m,
-    );
-    await muster.says("backups verify", /read back, and is partial, without [^,]*notes\/files/);
-  } else {
-    await muster.ok("backups run", /is complete/);
-    await muster.ok("backups verify", /is complete/);
-  }
+  await muster.ok("backups run", /is complete/);
   await muster.ok("backups list", /complete/);
+  await muster.ok("backups verify", /is complete/);
   await muster.ok(`backup ${muster.site.folder}/state.backup`);
 }
 

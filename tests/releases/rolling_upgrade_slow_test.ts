@@ -94,6 +94,17 @@ Deno.test(`three members of ${LAST_RELEASE} upgrade one at a time, and lose noth
       await restart("ada", mains.old);
       await site.until("transfer ada", /ada/);
       await site.ok("call greet 1");
+      // This version's master has made the last backup.
+      const restore = [
+        "restore",
+        "--from",
+        `${dir}/repository`,
+        "--data",
+        `${dir}/none`,
+        "--dry-run",
+      ];
+      const { code, err } = await runCommand(mains.old, restore);
+      assertEquals(code, 0, err);
       await restart("ada", mains.new);
     });
 

@@ -11,12 +11,18 @@ export function hasUnverifiedTags(tags: readonly string[]): boolean {
   return tags.some((tag) => tag.startsWith("kept="));
 }
 
-/** Set for a member of 0.8.0, which lacks the job `save-moment`: why its volumes count as torn. */
-export function tearOfOldMember(
+/** The newest manifest format that 0.8.0 reads. Runs have it until the cluster version rises. */
+export const PREVIOUS_MANIFEST_FORMAT = 3;
+
+/**
+ * Set for a member of 0.8.0, which lacks the job `save-moment`. Its volumes do not count as torn,
+ * or a restore would prefer older backups that were made in the same way.
+ */
+export function noteOnOldMember(
   member: { readonly name: string; readonly tags: Readonly<Record<string, string>> } | undefined,
 ): string | undefined {
   if (member === undefined || versionIn(member.tags) >= CLUSTER_VERSION) return undefined;
-  return `${member.name} runs Muster 0.8, which reads files while they change: upgrade it`;
+  return `files were read while they could change, because ${member.name} runs Muster 0.8`;
 }
 
 /**

@@ -8,8 +8,9 @@
 export {
   BACKUP_JOBS_REVISION,
   hasUnverifiedTags,
+  noteOnOldMember,
   onlyIfWhole,
-  tearOfOldMember,
+  PREVIOUS_MANIFEST_FORMAT,
 } from "./backup_jobs.ts";
 export {
   ANNOUNCED_CAPABILITIES,

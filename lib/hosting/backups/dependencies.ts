@@ -6,7 +6,7 @@ import type { MembershipService } from "../../cluster/membership/mod.ts";
 import type { MemberCalls } from "../../base/rpc/mod.ts";
 import type { Secrets } from "../secrets/mod.ts";
 import type { VoterKeys } from "../../cluster/security/mod.ts";
-import type { SharedState } from "../../cluster/state/mod.ts";
+import type { ClusterVersion, SharedState } from "../../cluster/state/mod.ts";
 import type { Backends } from "../../base/transport/mod.ts";
 
 /** The parts that backups depend on. */
@@ -17,6 +17,8 @@ export interface BackupsParts {
   readonly consensus: Leadership;
   /** The shared state. */
   readonly state: SharedState;
+  /** The cluster version. */
+  readonly version: ClusterVersion;
   /** Calls to specific members. */
   readonly rpc: { readonly client: MemberCalls };
   /** Where the state and the queues are stored. */

@@ -59,12 +59,16 @@ const JOBS = {
     }),
     reply: nothing,
   },
-  /** Stores the files of an application's volumes, all as of one moment. */
+  /**
+   * Stores the files of an application's volumes, all as of one moment. With `mayRollBack`, it uses
+   * the format of the previous release.
+   */
   "save-moment": {
     request: openObject({
       access,
       app: string,
       volumes: array(openObject({ name: string, volume, tags: strings }), Infinity),
+      mayRollBack: boolean,
     }),
     reply: reply<(Saved | { error: string })[]>(),
   },

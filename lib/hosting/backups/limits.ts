@@ -116,3 +116,8 @@ export const ARCHIVE_FILES = 100_000;
 export const ARCHIVE_SPANS = 16;
 /** Periods of one archive in the status, which must fit a frame. */
 export const LISTED_PERIODS = 64;
+/**
+ * Bytes of the largest volume that is also stored in the format of 0.8.0 during an upgrade. Every
+ * run then downloads it, and storage providers charge for that.
+ */
+export const MERGED_BYTES = 10 * 2 ** 30;

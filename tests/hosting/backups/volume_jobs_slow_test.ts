@@ -79,6 +79,26 @@ test(
   SETUPS.slice(-2),
 );
 
+test("a backup's pause takes turns with those of a standby", async (member) => {
+  const writers = member.host.processes.writersOf!("shop");
+  await using _ = await member.startProgram(tableWriter("wal", "table"));
+  let next: Promise<boolean> | undefined;
+  member.beforePause = async () => {
+    member.beforePause = () => {};
+    const first = await writers.pause(5_000);
+    // The backup's request is queued between these two.
+    next = writers.mappedInodes().then(async () => {
+      const second = writers.pause(5_000);
+      return await first.resume() && await (await second).resume();
+    });
+  };
+  const saved = await member.save();
+  assertEquals([saved.torn, await next], [undefined, true]);
+  await member.fetch(saved);
+  const [log, table] = ["wal", "table"].map((name) => Deno.statSync(`${member.restored}/${name}`));
+  assert([0, 1].includes(log!.size - table!.size));
+}, SETUPS.slice(-1));
+
 test("a backup that is not one moment names the file, and can be restored", async (member) => {
   await member.shell("echo cat > photo");
   member.beforePass = () => member.shell("head -c 9999 /dev/zero >> log");
@@ -115,6 +135,32 @@ test("a restore has the renames, links and deletions from during the read", asyn
   member.afterRead = () => member.shell(String.raw`touch "$(printf 'caf\351')"`);
   assertMatch(String((await member.save()).torn), /^files\/caf\ufffd .* not UTF-8/);
 });
+
+test("a change to a file whose name is not UTF-8 makes its volume torn", async (member) => {
+  await member.shell(String.raw`touch "$(printf 'caf\351')"`);
+  for (const change of ["echo more | tee -a caf*", "rm caf*"]) {
+    member.afterRead = () => member.shell(change);
+    assertMatch(String((await member.save()).torn), /^files\/caf\ufffd .* not UTF-8/, change);
+  }
+}, SETUPS.slice(-1));
+
+test("during an upgrade, one snapshot has the whole volume if there is room", async (member) => {
+  await member.shell("echo cat > photo; touch gone");
+  member.afterRead = () => member.shell("head -c 9999 /dev/zero > log; rm gone");
+  const saved = await member.save();
+  const { snapshot } = await member.saveMerged(saved);
+  // The previous release restores nothing else.
+  const target = `${member.repository}.restored`;
+  Deno.mkdirSync(target);
+  await member.restic.restore(snapshot, target, () => {});
+  assertEquals(namesIn(`${target}/data`), ["log", "photo"]);
+  assertEquals(namesIn(`${target}/copies`), ["sparse.json"]);
+
+  member.room = 5_000;
+  const kept = await member.saveMerged(saved);
+  assertEquals(kept.snapshot, saved.snapshot);
+  assertMatch(String(kept.note), /needs Muster 0.9: the disk lacks/);
+}, SETUPS.slice(-1));
 
 test("writes through a mapping are stored, although they change no timestamp", async (member) => {
   const script = `import mmap, os, select

@@ -80,6 +80,8 @@ export interface Member extends AsyncDisposable {
   shell(script: string, directory?: string): Promise<string>;
   /** Backs up the volume's files, or else the output of the command `backup`. */
   save(backup?: string | string[]): Promise<Saved>;
+  /** Stores a backup again, in the format of the previous release. */
+  saveMerged(saved: Saved): Promise<Saved>;
   /** Restores a snapshot. `bytes` overrides the size that the snapshot's tag records. */
   fetch(saved: Saved, bytes?: number): Promise<void>;
   /** Runs a script as the `replay` command on a snapshot, for the time 7 and the position END. */
@@ -201,6 +203,8 @@ export async function createMember(setup: Setup): Promise<Member> {
       const job = { ...VOLUME_KEY, volume: marker, options, tags: TAGS };
       return await jobs().save(job as unknown as Job<"save-volume">, backupCommandOf(options)!);
     },
+    saveMerged: (saved) =>
+      jobs().saveMerged({ name: VOLUME_KEY.name, volume: marker as never, tags: TAGS }, saved),
     async fetch({ snapshot }, bytes) {
       const all = await member.restic.snapshots();
       bytes ??= taggedNumber(all.find(({ id }) => id.startsWith(snapshot))!, "bytes");

@@ -1,7 +1,7 @@
 import { backupCommandOf } from "../../apps/config/mod.ts";
 import { type AppRecord, releaseOf, rolloutOf } from "../../apps/mod.ts";
-import { ClusterError, RESERVED_TAG_PREFIX } from "../../../base/core/mod.ts";
-import { tearOfOldMember } from "../../../base/previous_release/mod.ts";
+import { CLUSTER_VERSION, ClusterError, RESERVED_TAG_PREFIX } from "../../../base/core/mod.ts";
+import { noteOnOldMember, PREVIOUS_MANIFEST_FORMAT } from "../../../base/previous_release/mod.ts";
 import { CLUSTER_OWNER, type ExportedSecret } from "../../secrets/mod.ts";
 import { CONCURRENT_COMMANDS } from "../limits.ts";
 import type { JobResult, Saved } from "../jobs.ts";
@@ -51,6 +51,8 @@ export class RunContents {
   readonly #session: Session;
   readonly #run: Pick<Run, "number" | "startedAt">;
   readonly #previous: Run | undefined;
+  /** Whether the cluster can still roll back to the previous release, which must read this run. */
+  readonly #mayRollBack: boolean;
   /** The snapshot of each part. */
   readonly #saved = new Map<string, string>();
   /** For each part that has no snapshot or a torn one, the reason. */
@@ -67,6 +69,7 @@ export class RunContents {
     this.#session = session;
     this.#run = run;
     this.#previous = previous;
+    this.#mayRollBack = session.dependencies.version.known < CLUSTER_VERSION;
   }
 
   /** The state comes first, so a restore repeats a job rather than loses its effect. */
@@ -90,7 +93,7 @@ export class RunContents {
     const volumes = apps.flatMap(volumesOf);
     const wanted = volumes.filter(({ leftOut }) => leftOut === undefined);
     const inventory: Inventory = {
-      format: MANIFEST_FORMAT,
+      format: this.#mayRollBack ? PREVIOUS_MANIFEST_FORMAT : MANIFEST_FORMAT,
       ...about,
       members,
       secrets,
@@ -244,9 +247,10 @@ export class RunContents {
     }
     const step = group.map(partOf).join(", ");
     const hasCommand = Boolean(backupCommandOf(options));
-    const torn = hasCommand ? undefined : tearOfOldMember(dependencies.membership.record(host.id));
-    if (!hasCommand && !torn) {
-      const outcomes = await this.#session.ask(host, { op: "save-moment", app, volumes }, step);
+    const note = hasCommand ? undefined : noteOnOldMember(dependencies.membership.record(host.id));
+    if (!hasCommand && !note) {
+      const job = { op: "save-moment", app, volumes, mayRollBack: this.#mayRollBack } as const;
+      const outcomes = await this.#session.ask(host, job, step);
       return outcomes.map((each) =>
         "error" in each ? { error: `on ${host.name}, ${each.error}` } : each
       );
@@ -254,7 +258,7 @@ export class RunContents {
     const outcomes: Outcomes = [];
     for (const volume of volumes) {
       const job = { op: "save-volume", app, ...volume, options, isConcurrent } as const;
-      outcomes.push({ ...await this.#session.ask(host, job, step), ...torn && { torn } });
+      outcomes.push({ ...note && { note }, ...await this.#session.ask(host, job, step) });
     }
     return outcomes;
   }

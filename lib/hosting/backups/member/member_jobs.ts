@@ -99,8 +99,15 @@ export class MemberJobs {
       report({ phase: "transfer", bytes, totalBytes });
     const restic = new Restic(this.#host, access, signal);
     const volumes = () => new VolumeJobs(this.#host, access, this.#accepted(), signal, progress);
-    const moment = (app: string) =>
-      new MomentJob({ host: this.#host, member: this.#accepted(), signal }, app, restic, progress);
+    const saveMoment = async (job: Omit<Job<"save-moment">, "op">) => {
+      const setting = { host: this.#host, member: this.#accepted(), signal };
+      const outcomes = await new MomentJob(setting, job.app, restic, progress).save(job.volumes);
+      for (const [at, volume] of job.mayRollBack ? job.volumes.entries() : []) {
+        const saved = outcomes[at];
+        if (saved && "snapshot" in saved) outcomes[at] = await volumes().saveMerged(volume, saved);
+      }
+      return outcomes;
+    };
     switch (job.op) {
       case "discard-fetched":
         return await this.#discardFetched() ?? {};
@@ -119,11 +126,11 @@ export class MemberJobs {
       case "fetch-release":
         return await this.#fetchRelease(job, restic, progress) ?? {};
       case "save-moment":
-        return await moment(job.app).save(job.volumes);
+        return await saveMoment(job);
       case "save-volume": {
         const command = backupCommandOf(job.options);
         if (command) return await volumes().save(job, command);
-        return onlyIfWhole(await moment(job.app).save([job]));
+        return onlyIfWhole(await saveMoment({ app: job.app, volumes: [job], mayRollBack: true }));
       }
       case "save-archive":
         return await this.#saveArchive(job, restic, signal);

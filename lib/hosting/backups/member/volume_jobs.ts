@@ -13,12 +13,15 @@ import {
 } from "../../apps/volumes/mod.ts";
 import { type ImageUser, messageOf } from "../../../base/core/mod.ts";
 import { sizeToRestore } from "../../../base/migrations/backups/mod.ts";
+import { MERGED_BYTES } from "../limits.ts";
 import type { RepositoryAccess } from "../protocol/mod.ts";
 import {
   type OnProgress,
   readSmallFile,
+  reasonOf,
   Restic,
   type ResticHost,
+  type Snapshot,
   spanText,
   taggedNumber,
 } from "../repository/mod.ts";
@@ -48,6 +51,7 @@ export class VolumeJobs {
   readonly #progress: OnProgress;
   /** Whether the files have their own owners, so that every tool runs in the pool of user ids. */
   #hasImageUsers = false;
+  #snapshots: Snapshot[] | undefined;
 
   constructor(
     host: ResticHost,
@@ -75,6 +79,29 @@ export class VolumeJobs {
     throw new Error("it was moved or deleted meanwhile");
   }
 
+  /**
+   * Stores an overlay and its bulk again as one snapshot, which 0.8.0 can restore. If that fails,
+   * the overlay stays: a backup that needs this release is better than none.
+   */
+  async saveMerged(
+    { volume, tags }: Job<"save-moment">["volumes"][number],
+    saved: Saved,
+  ): Promise<Saved> {
+    try {
+      const bytes = taggedNumber(await this.#find(saved.snapshot), "bytes");
+      if (bytes > MERGED_BYTES) throw new Error("it is too large to store in both formats");
+      await this.#usePoolFor(volume);
+      await using scratch = await this.#disk.scratch();
+      await this.fetchFiles(saved.snapshot, bytes, scratch.path);
+      const source = { ...this.#setting(scratch.path), paths: ["data", "copies/sparse.json"] };
+      const merged = await this.#restic.backUp(source, [...tags, `bytes=${bytes}`], this.#progress);
+      return { ...saved, snapshot: merged };
+    } catch (error) {
+      const note = `a restore needs Muster 0.9: ${reasonOf(error)}`;
+      return { ...saved, ...savedWith(saved.snapshot, [note, saved.note]) };
+    }
+  }
+
   /** Fetches a snapshot into a new directory. The current copy is not touched. */
   async fetch(job: Job<"fetch-volume">): Promise<void> {
     const { app, name, snapshot, bytes, copy, hasImageUsers } = job;
@@ -90,7 +117,10 @@ export class VolumeJobs {
     const { files } = this.#disk;
     const data = `${directory}/data`;
     await this.#download(snapshot, bytes, directory);
-    if (files.info(data) === undefined) await this.#downloadBulk(snapshot, directory);
+    if (files.info(data) === undefined) {
+      const bulk = await this.#find((await this.#find(snapshot)).bulk);
+      await this.#download(bulk.id, taggedNumber(bulk, "bytes"), directory);
+    }
     if (!this.#hasImageUsers && this.#member.isolates && files.info(directory)?.owner === 0) {
       // Root restores the old owners, whose files it could not use in a sandbox.
       const start = { command: CHOWN_TO_ROOT, cwd: directory };
@@ -126,13 +156,12 @@ export class VolumeJobs {
     await withRoom(this.#guard, directory, Math.min(bytes, withHoles), restore);
   }
 
-  /** Fetches what an overlay belongs to. */
-  async #downloadBulk(overlay: string, directory: string): Promise<void> {
-    const all = await this.#restic.snapshots();
-    const { bulk } = all.find(({ id }) => id.startsWith(overlay)) ?? {};
-    const snapshot = all.find(({ id }) => id === bulk);
+  /** The snapshot whose id has this prefix. */
+  async #find(prefix: string | undefined): Promise<Snapshot> {
+    this.#snapshots ??= await this.#restic.snapshots();
+    const snapshot = this.#snapshots.find(({ id }) => prefix && id.startsWith(prefix));
     if (snapshot === undefined) throw new Error("the backup has no files of it");
-    await this.#download(snapshot.id, taggedNumber(snapshot, "bytes"), directory);
+    return snapshot;
   }
 
   async #saveOutput(job: Job<"save-volume">, command: BackupCommand): Promise<Saved> {

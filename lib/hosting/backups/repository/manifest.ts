@@ -11,7 +11,7 @@ import type { Restic } from "./restic.ts";
 export const STATE_FILE = "state.backup";
 /** The file in its `manifest`. */
 export const MANIFEST_FILE = "manifest.json";
-/** The `format` that is written, and the highest that can be read. */
+/** The highest `format` that can be read. It is written once the cluster version allows. */
 export const MANIFEST_FORMAT = 4;
 /** The file in a restored data directory that holds a {@linkcode RecoveryOrder}. */
 export const RECOVERY_FILE = "muster.recovery";
