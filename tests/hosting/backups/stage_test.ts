@@ -78,7 +78,8 @@ Deno.test("programs are not paused if the passes of a pause cannot fit into it",
         pause: () => ++pauses > 0,
         resume: () => true,
       });
-      assertEquals([pauses, overlay?.tear?.cause], isIsolated ? [1, undefined] : [0, "slow"]);
+      assertEquals(pauses, isIsolated ? 1 : 0);
+      assertEquals(overlay?.tear?.cause, isIsolated ? undefined : "slow");
     }
     return Promise.resolve();
   }));
