@@ -141,6 +141,7 @@ async function attempt(name: string): Promise<Result> {
       lab.isVerbose = Boolean(flags["verbose"]);
       lab.hasImageUsers = Boolean(flags["users"]);
       if (flags["wait"]) lab.wait = !control?.isAsynchronous;
+      if (name in STALLS) lab.pauseMs = undefined;
       lab.random = random;
       await lab.create();
     }

@@ -55,10 +55,12 @@ export interface Release {
   readonly image: ImagePaths | undefined;
   /** Set if it has the web program: whether responses wait for the standby. */
   readonly wait: boolean | undefined;
+  readonly pauseMs: number | undefined;
 }
 
 /** The files of a release. */
-export function releaseFiles({ schema, migrates, image, wait }: Release): Record<string, string> {
+export function releaseFiles(release: Release): Record<string, string> {
+  const { schema, migrates, image, wait, pauseMs } = release;
   const daemon = { protocol: "none", replace: "stop-first", minHealthyMs: 0 };
   const parent = image ? "/app/" : "";
   const hasServers = wait === undefined;
@@ -67,7 +69,7 @@ export function releaseFiles({ schema, migrates, image, wait }: Release): Record
   const services = {
     name: APP,
     // On a busy machine, a third of `maxLossMs` is the time between rounds.
-    standby: { afterMs: AFTER_MS, pauseMs: PAUSE_MS, wait, ...!wait && { maxLossMs: 60_000 } },
+    standby: { afterMs: AFTER_MS, pauseMs, wait, ...!wait && { maxLossMs: 60_000 } },
     env: { SCHEMA: String(schema), BUILD: crypto.randomUUID(), ...hasServers && { SERVERS: "1" } },
     ...migrates && { migrate: MIGRATE },
     volumes: {

@@ -9,7 +9,7 @@ import { LoopDisk } from "../support/disks.ts";
 import { HostNodes, typeOn, until, untilHealthy } from "../support/host_nodes.ts";
 import { IsolatedHost } from "../support/isolated_host.ts";
 import { CLIENT_HOST, type Heal, MEMBER_HOSTS, type NetworkLab } from "../support/network_lab.ts";
-import { APP, type ImagePaths, releaseFiles, SCRIPTS } from "./application.ts";
+import { APP, type ImagePaths, PAUSE_MS, releaseFiles, SCRIPTS } from "./application.ts";
 import { gatesOf, installGates, mountGates } from "./gates.ts";
 import { inPoolHost, writeImage } from "./image.ts";
 import { Observer } from "./observer.ts";
@@ -44,6 +44,8 @@ export class StandbyLab implements AsyncDisposable {
   hasImageUsers = false;
   /** If set before `create`, the application has a web program and visitors, and this `wait`. */
   wait: boolean | undefined;
+  /** The application's `pauseMs`, unless it has the default. Set it before `create`. */
+  pauseMs: number | undefined = PAUSE_MS;
   /** For a scenario's own choices. */
   random: Random = new SeededRandom(1);
   observer!: Observer;
@@ -132,7 +134,13 @@ export class StandbyLab implements AsyncDisposable {
     const schema = migrates ? ++this.#schema : 1;
     this.#laptop.write(
       APP,
-      releaseFiles({ schema, migrates, image: this.#image, wait: this.wait }),
+      releaseFiles({
+        schema,
+        migrates,
+        image: this.#image,
+        wait: this.wait,
+        pauseMs: this.pauseMs,
+      }),
     );
     return `muster deploy ${APP}`;
   }
