@@ -65,6 +65,7 @@ export const STALLS: Record<string, Scenario> = {
 function withoutStandby(fault: Fault): Scenario {
   return async (lab, { standby, third }) => {
     await lab.makeMaster(third);
+    await lab.untilInSync();
     const since = Date.now();
     const undo = await inject(lab, fault, standby);
     await delay(OUTAGE_MS);
