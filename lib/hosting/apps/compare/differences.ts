@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import { badRequest, isWithin } from "../../../base/core/mod.ts";
 import type { Difference } from "../protocol/mod.ts";
 
-/** A record of a listing. The `sign`s of databases come first, then all entries, sorted by path. */
+/** A record of a listing: first the paths that match `SIGNS`, then all entries, sorted by path. */
 export interface Entry {
   /** `sign`, or the letter of `find -type`. */
   readonly kind: string;
@@ -12,12 +12,13 @@ export interface Entry {
   readonly path: string;
 }
 
-/** SQLite would replay a stale one into the database, and the database is incomplete without it. */
-const SIDE_FILE = /-(wal|shm|journal)$/;
+/** SQLite or DuckDB would replay a stale one, and the database is incomplete without it. */
+const SIDE_FILE = /[-.](wal|shm|journal)$/;
 /** Redis would load a stale one at its next start. */
 const REDIS_FILE = /\.(rdb|aof|aof\.manifest)$/;
-/** Marks the directory of PostgreSQL, MySQL, MongoDB, LevelDB or RocksDB, Badger, or Lucene. */
-const MARKER = "PG_VERSION|ibdata1|WiredTiger|MANIFEST-[0-9]+|KEYREGISTRY|segments_[0-9a-z]+";
+/** Marks the directory of PostgreSQL, MySQL, MongoDB, LevelDB or RocksDB, Badger, Lucene or Git. */
+const MARKER =
+  "PG_VERSION|ibdata1|WiredTiger|MANIFEST-[0-9]+|KEYREGISTRY|segments_[0-9a-z]+|packed-refs";
 
 /** A POSIX extended regular expression for the paths that are signs of a database. */
 export const SIGNS: string = `.*/(${MARKER})|.*${SIDE_FILE.source}`;
@@ -25,7 +26,7 @@ export const SIGNS: string = `.*/(${MARKER})|.*${SIDE_FILE.source}`;
 /** The databases in either copy. Their files are consistent only with those of the same moment. */
 class Databases {
   readonly #directories = new Set<string>();
-  /** The paths for which a side file exists. Without such a file, `travel-journal` is not one. */
+  /** The paths of side files, without the suffix. `travel-journal` is one only beside `travel`. */
   readonly #suspected = new Set<string>();
   readonly #sqliteFiles = new Set<string>();
 
@@ -52,14 +53,15 @@ export async function* differences(
   const blocked = new Set<string>();
   const unseen = new Set(paths);
   let next = (await live.next()).value;
+  for (; next && next.kind === "sign"; next = (await live.next()).value) databases.note(next);
   for await (const entry of copy) {
     const { kind, bytes, time, path } = entry;
     databases.note(entry);
     if (kind === "sign") continue;
     let twin: Entry | undefined;
-    while (next && (next.kind === "sign" || next.path <= path)) {
+    while (next && next.path <= path) {
       databases.note(next);
-      if (next.kind !== "sign" && next.path === path) twin = next;
+      if (next.path === path) twin = next;
       next = (await live.next()).value;
     }
     unseen.delete(path);
@@ -67,7 +69,8 @@ export async function* differences(
     const isWanted = paths.length === 0 || paths.some((wanted) => isWithin(path, wanted));
     if (!isWanted || (kind !== "f" && kind !== "l")) continue;
     if (twin?.kind === kind && twin.bytes === bytes && twin.time === time) continue;
-    yield { state: twin ? "differs" : stateOfAbsent(entry, databases, blocked), path, bytes };
+    const state = databases.includes(path) ? "database" : stateOf(entry, twin, blocked);
+    yield { state, path, bytes };
   }
   const [path] = unseen;
   if (path !== undefined) {
@@ -75,17 +78,17 @@ export async function* differences(
   }
 }
 
-/** A path for people. */
+/** A path as it is shown: UTF-8, and relative to the volume. */
 export function textOf(path: string): string {
   return Buffer.from(path.slice("./".length), "latin1").toString();
 }
 
-function stateOfAbsent(
+function stateOf(
   { path, bytes }: Entry,
-  databases: Databases,
+  twin: Entry | undefined,
   blocked: ReadonlySet<string>,
 ): Difference["state"] {
-  if (databases.includes(path)) return "database";
+  if (twin) return "differs";
   if (parentsOf(path).some((parent) => blocked.has(parent))) return "blocked";
   // A power cut empties the files that were not synced. A program would serve one as if intact.
   return bytes === 0 ? "empty" : "missing";

@@ -7,12 +7,15 @@ import { ChunkWriter, openStream, readFed, type Stream } from "../../../base/str
 import { type Application, defaultVolumesOf } from "../config/mod.ts";
 import type { LiveCommand } from "../live_command.ts";
 import { base64Pieces, type COMPARE_SERVICE, COPY_READ_SERVICE } from "../protocol/mod.ts";
-import { previousOf, type ToolSetting, type VolumeDisk, type VolumePlace } from "../volumes/mod.ts";
+import {
+  FETCHED,
+  previousOf,
+  type ToolSetting,
+  type VolumeDisk,
+  type VolumePlace,
+} from "../volumes/mod.ts";
 import { differences, parentsOf, textOf } from "./differences.ts";
 import { entriesIn, PUBLISH, READERS, run } from "./tools.ts";
-
-/** Beside the volume's files, since a rename needs one mount that has both. */
-const STAGE = ".muster-volume.fetched";
 
 type Comparison = RequestOf<typeof COMPARE_SERVICE>;
 type CopyRead = RequestOf<typeof COPY_READ_SERVICE>;
@@ -32,8 +35,8 @@ export interface CompareDependencies {
 /** Serves both sides of `muster volume compare`. */
 export class Comparisons {
   readonly #dependencies: CompareDependencies;
-  /** The stages that are in use. */
-  readonly #stages = new Set<string>();
+  /** The directories of the volumes that are getting files. */
+  readonly #fetching = new Set<string>();
 
   /** Does nothing until it is asked. */
   constructor(dependencies: CompareDependencies) {
@@ -42,14 +45,15 @@ export class Comparisons {
 
   /** @internal On the holder: streams the differences, and with `fetches` adds the missing files. */
   async compare(request: Comparison, call: ServedCall): Promise<null> {
-    const { node, disk, applicationOf, command } = this.#dependencies;
+    const { node, processes, disk, applicationOf, command } = this.#dependencies;
     const { app, name, id, member, paths } = request;
     const output = outputOf(call);
     if (!defaultVolumesOf(applicationOf(app)).includes(name)) {
       throw badRequest(`${node.self.name} has no live volume ${app}/${name} of the default kind`);
     }
     using use = await command(app, call.signal);
-    const read = { app, name, hasImageUsers: await disk.hasImageUsers({ app, name }) };
+    const setting = await disk.toolSetting({ app, name }, processes, call.signal);
+    const read = { app, name, hasImageUsers: setting.hasImageUsers === true };
     const other = { ...read, ...id && { id } };
     await using copy = this.#open(member, { op: "list", ...other }, call.signal);
     await using live = this.#open(node.id, { op: "list-live", ...read }, call.signal);
@@ -71,17 +75,20 @@ export class Comparisons {
         last = path;
       }
     }
+    // Without `fetches` it yields nothing, so one step runs it to its end.
     if (!request.fetches) return await missingPaths().next().then(() => null);
     await using archive = this.#open(member, { op: "pack", ...other }, call.signal);
-    await this.#add(read, readFed(archive, missingPaths()), use.isolation?.fence, call.signal);
+    const fenced = { ...setting, fence: use.isolation?.fence };
+    await this.#add(read, readFed(archive, missingPaths()), fenced);
     return null;
   }
 
   /** @internal On the member that has a copy: streams its listing, or an archive. */
   async read({ op, id, hasImageUsers, ...volume }: CopyRead, call: ServedCall): Promise<null> {
+    const { processes, disk } = this.#dependencies;
     const output = outputOf(call);
     const place = id === undefined ? volume : previousOf({ ...volume, id });
-    const setting = await this.#settingOf(place, call.signal);
+    const setting = await disk.toolSetting(place, processes, call.signal);
     if (op === "pack" && setting.hasImageUsers !== hasImageUsers) {
       throw badRequest('That copy is for another "users", so its files have the wrong owners');
     }
@@ -94,39 +101,27 @@ export class Comparisons {
     return null;
   }
 
-  /** No file gets its name before all are complete and durable. */
+  /** Unpacks an archive beside the volume, syncs it, and only then renames its files in. */
   async #add(
     place: VolumePlace,
     archive: AsyncIterable<unknown>,
-    fence: string | undefined,
-    signal: AbortSignal,
+    setting: ToolSetting,
   ): Promise<void> {
     const { disk, awaitStandby } = this.#dependencies;
-    const home = { ...await this.#settingOf(place, signal), directory: disk.homeOf(place) };
-    const stage = { ...home, directory: `${home.directory}/${STAGE}` };
-    if (this.#stages.has(stage.directory)) throw badRequest("Another fetch is in progress");
-    this.#stages.add(stage.directory);
-    try {
-      await disk.files.remove(stage.directory);
-      await disk.files.createDirectory(stage.directory, 0o700);
-      const unpack = ["tar", "-xpf-", "--numeric-owner", "--delay-directory-restore"];
-      await run(stage, unpack, "Nothing was fetched", { input: decoded(archive) });
-      await run(stage, ["sync", "-f", "."], "Nothing was fetched");
-      // Only this step changes the volume, so like its programs it needs the lease, and can pause.
-      const left = "Some files were not fetched, since their names are now taken or not writable";
-      await run(home, ["bash", "-c", PUBLISH, STAGE], left, { fence });
-      await run(home, ["sync", "-f", "."], "The fetched files may not be durable");
-      if (fence !== undefined) await awaitStandby(place.app);
-    } finally {
-      await disk.files.remove(stage.directory).finally(() => this.#stages.delete(stage.directory));
-    }
-  }
-
-  async #settingOf(place: VolumePlace, signal: AbortSignal): Promise<ToolSetting> {
-    const { processes, disk } = this.#dependencies;
-    const isIsolated = disk.files.confinedTo !== undefined;
-    const hasImageUsers = await disk.hasImageUsers(place);
-    return { processes, isIsolated, hasImageUsers, directory: disk.directoryOf(place), signal };
+    const home = { ...setting, directory: disk.homeOf(place) };
+    if (this.#fetching.has(home.directory)) throw badRequest("Another fetch is in progress");
+    this.#fetching.add(home.directory);
+    using _done = { [Symbol.dispose]: () => void this.#fetching.delete(home.directory) };
+    await using scratch = await disk.scratch(place, FETCHED);
+    const stage = { ...setting, directory: scratch.path, fence: undefined };
+    const unpack = ["tar", "-xpf-", "--numeric-owner", "--delay-directory-restore"];
+    await run(stage, unpack, "Nothing was fetched", { input: decoded(archive) });
+    await run(stage, ["sync", "-f", "."], "Nothing was fetched");
+    // Only this step changes the volume, so like its programs it needs the lease, and can pause.
+    const left = "Some files were not fetched, since their names are now taken or not writable";
+    await run(home, ["bash", "-c", PUBLISH, FETCHED], left);
+    await run(stage, ["sync", "-f", "."], "The fetched files may not be durable");
+    if (setting.fence !== undefined) await awaitStandby(place.app);
   }
 
   #open(member: NodeId, body: CopyRead, signal: AbortSignal): Stream {

@@ -1,14 +1,13 @@
 /** The tools that touch the files. Deno itself cannot name a file that is not UTF-8. */
 import { Buffer } from "node:buffer";
-import { ClusterError } from "../../../base/core/mod.ts";
-import { runTool, type ToolSetting, type ToolStreams } from "../volumes/mod.ts";
-import { ROUND_ERROR_CHARACTERS } from "../limits.ts";
+import { ClusterError, messageOf } from "../../../base/core/mod.ts";
+import { runInDirectory, type ToolSetting, type ToolStreams } from "../volumes/mod.ts";
 import { type Entry, SIGNS } from "./differences.ts";
 
 const LIST = `find . -regextype posix-extended -regex "$0" -printf 'sign 0 0 %p\\0' &&
 find . -mindepth 1 -printf '%y %s %T@ %p\\0' | sort -z -t / -k 2`;
 
-/** The commands that read a copy. The programs delete files while the live one is listed. */
+/** The commands that read a copy. `list-live` ignores errors, since programs delete files. */
 export const READERS = {
   "list": ["bash", "-o", "pipefail", "-c", LIST, SIGNS],
   "list-live": ["bash", "-c", LIST.replace("&&", ";"), SIGNS],
@@ -16,10 +15,10 @@ export const READERS = {
 } as const;
 
 /**
- * Renames all that the directory $0 has and `data` lacks into `data`, and fails if a file is left.
- * The kernel refuses each rename that would replace something. The working directory is checked
- * after `cd`, so no symbolic link is followed, even one that a program makes meanwhile. The exit
- * status of `mv -n` differs between versions.
+ * Renames into `data` whatever the directory $0 has and `data` lacks. The kernel refuses a rename
+ * that would replace something. The working directory is checked after `cd`, so no symbolic link is
+ * followed, even one that a program makes meanwhile. The exit status of `mv -n` differs between
+ * versions, so the script fails if it finds a file left, and prints its name.
  */
 export const PUBLISH = `shopt -s dotglob nullglob
 home=$(pwd -P)
@@ -31,7 +30,7 @@ merge() (
   done
 )
 merge ""
-[ -z "$(find "$0" ! -type d -print -quit)" ]`;
+! find "$0" ! -type d -printf '%P\\n' -quit | grep -a '' >&2`;
 
 /** Lets one user's tools read and rename its files whatever their modes, if the host allows that. */
 const IGNORING_MODES = `own="unshare --map-current-user --keep-caps"
@@ -51,26 +50,18 @@ export async function* entriesIn(chunks: AsyncIterable<unknown>): AsyncGenerator
   }
 }
 
-/** Runs a tool, under the lease of `fence` if that is given. It throws `failure` with the cause. */
+/** Runs a tool. If that fails, it throws `failure` with the cause. */
 export async function run(
-  { processes, isIsolated, hasImageUsers, directory: cwd, signal }: ToolSetting,
+  setting: ToolSetting,
   words: readonly string[],
   failure: string,
-  { fence, ...streams }: ToolStreams & { readonly fence?: string | undefined } = {},
+  streams: ToolStreams = {},
 ): Promise<void> {
-  if (hasImageUsers) await processes.enableImages?.("users");
-  const env = { PATH: "/usr/bin:/bin", LC_ALL: "C", TAR_OPTIONS: "" };
-  const sandbox = { release: cwd, home: cwd, volumes: [], hidesRoot: true, hasImageUsers };
-  const isolation = isIsolated ? { ...sandbox, ...fence && { fence } } : undefined;
-  const command = isIsolated && !hasImageUsers
-    ? ["sh", "-c", IGNORING_MODES, "sh", ...words]
-    : words;
-  let said = "";
-  const code = await runTool(processes, { command, cwd, env, isolation }, signal, {
-    ...streams,
-    errors: (bytes) => said = (said + Buffer.from(bytes)).slice(0, ROUND_ERROR_CHARACTERS),
+  const isOneUser = setting.isIsolated && !setting.hasImageUsers;
+  const prefix = isOneUser ? ["sh", "-c", IGNORING_MODES, "sh"] : [];
+  const command = [...prefix, "env", "LC_ALL=C", ...words];
+  await runInDirectory(setting, command, { input: [], ...streams }).catch((cause) => {
+    if (cause instanceof ClusterError) throw cause;
+    throw new ClusterError("FAILED", `${failure}: ${messageOf(cause)}`, { cause });
   });
-  if (code !== 0) {
-    throw new ClusterError("FAILED", said ? `${failure}: ${said.split("\n")[0]}` : failure);
-  }
 }

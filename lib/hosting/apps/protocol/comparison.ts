@@ -16,9 +16,8 @@ import { COMPARED_PATHS } from "./limits.ts";
 /** A file or symbolic link of another copy, which the live volume lacks or has in another form. */
 export interface Difference {
   /**
-   * Only a `missing` one is fetched. `differs`: in type, size or time. The volume also lacks the
-   * others: one that is `empty`, is part of a `database`, or is `blocked`, because the volume has
-   * something else in place of its directory.
+   * Only a `missing` one is fetched. `differs`: in type, size or time. `empty`: it has no contents.
+   * `database`: it is part of one. `blocked`: the volume has a file or link in place of its directory.
    */
   readonly state: "missing" | "differs" | "empty" | "database" | "blocked";
   /** Relative to the volume. */

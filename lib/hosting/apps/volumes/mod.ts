@@ -63,6 +63,7 @@ export {
   diskUsage,
   linkFiles,
   removeMountPoints,
+  runInDirectory,
   runTool,
   syncFiles,
   takeFromRoot,

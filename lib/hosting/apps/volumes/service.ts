@@ -20,7 +20,7 @@ import type { VolumeRequest } from "../data_services.ts";
 import { previousOf } from "./previous.ts";
 import { discardConverted, replaceCopy, stageRestored } from "./replacement.ts";
 import type { Marker } from "./rules.ts";
-import { convertFiles, diskUsage, hasFilesOutsidePool, type ToolSetting } from "./tools.ts";
+import { convertFiles, diskUsage, hasFilesOutsidePool } from "./tools.ts";
 import { isBrokenDisk } from "./volume_disk.ts";
 
 /** What may have a volume's files open on this member, in order of precedence. */
@@ -187,7 +187,7 @@ export class VolumeService {
     if (request.source === undefined && !await disk.isEmpty(request).catch(() => false)) {
       await disk.endSetup(request);
     }
-    const setting = await this.#settingOf(request, signal);
+    const setting = await disk.toolSetting(request, this.#processes, signal);
     const check = setting.hasImageUsers
       ? hasFilesOutsidePool(setting)
       : disk.hasForeignFiles(request);
@@ -198,15 +198,6 @@ export class VolumeService {
       )}`;
     this.#node.events.emit({ event: "warning", code: "NOT_PERMITTED", message });
     return message;
-  }
-
-  /** Where a tool works on a copy's files. */
-  async #settingOf(place: VolumePlace, signal: AbortSignal): Promise<ToolSetting> {
-    const { disk } = this.#volumes;
-    const directory = disk.directoryOf(place);
-    const isIsolated = disk.files.confinedTo !== undefined;
-    const hasImageUsers = await disk.hasImageUsers(place);
-    return { processes: this.#processes, isIsolated, hasImageUsers, directory, signal };
   }
 
   async #list(
@@ -267,7 +258,8 @@ export class VolumeService {
     void this.#track(this.#counts.run(async () => {
       const { signal } = this.#over;
       const startedAt = clock.now();
-      const bytes = await this.#settingOf(place, signal).then(diskUsage, () => null);
+      const setting = this.#volumes.disk.toolSetting(place, this.#processes, signal);
+      const bytes = await setting.then(diskUsage, () => null);
       const restMs = Math.max(VOLUME_SIZE_MS, SIZE_REST_FACTOR * (clock.now() - startedAt));
       Object.assign(size, { bytes, freshUntil: clock.now() + restMs, isCounting: false });
     }));
@@ -369,7 +361,7 @@ export class VolumeService {
     await this.#release(request, signal);
     await using scratch = await disk.scratch();
     await convertFiles(
-      await this.#settingOf(request, signal),
+      await disk.toolSetting(request, this.#processes, signal),
       scratch.path,
       request,
       async (bytes) => {

@@ -21,6 +21,8 @@ export interface ToolSetting {
   readonly isIsolated?: boolean;
   /** Whether that sandbox is in the pool of user ids, where it can use and keep any owner. */
   readonly hasImageUsers?: boolean | undefined;
+  /** The fence of the volume's programs, if it needs their lease. */
+  readonly fence?: string | undefined;
   /** What it works on. */
   readonly directory: string;
   /** Stops it. */
@@ -59,11 +61,11 @@ export async function convertFiles(
   const writer = writable.getWriter();
   const pack = ["tar", "-cSf", "-", "--format=pax", "--numeric-owner", ...changes, "."];
   // `tar` accepts an archive that is cut off between two files, so a failure must end in an error.
-  const sending = run(setting, pack, { output: (bytes) => writer.write(bytes) })
+  const sending = runInDirectory(setting, pack, { output: (bytes) => writer.write(bytes) })
     .then(() => writer.close(), (error) => writer.abort(error)).catch(() => {});
   try {
     const unpack = ["tar", "-xpf", "-", "--same-owner", "--numeric-owner"];
-    await run({ ...setting, directory: to }, unpack, { input: readable });
+    await runInDirectory({ ...setting, directory: to }, unpack, { input: readable });
     await syncFiles({ ...setting, directory: to });
   } finally {
     ended.abort();
@@ -77,20 +79,21 @@ export async function convertFiles(
 export async function hasFilesOutsidePool(setting: ToolSetting): Promise<boolean> {
   const command = ["find", ".", "-maxdepth", "1", "!", "-type", "l", "!", "-writable"];
   let hasFound = false;
-  await run(setting, command, { output: () => void (hasFound = true) });
+  await runInDirectory(setting, command, { output: () => void (hasFound = true) });
   return hasFound;
 }
 
 /** Makes all files in a directory durable. */
 export function syncFiles(setting: ToolSetting): Promise<void> {
-  return run(setting, ["sync", "-f", "."], {});
+  return runInDirectory(setting, ["sync", "-f", "."], {});
 }
 
 /** Deletes the empty mount points in a volume: see `mount_points.ts`. */
 export function removeMountPoints(setting: ToolSetting): Promise<void> {
   // A directory's mode has all the bits of a file's.
   const mode = `-${MOUNT_POINT_MODES.file.toString(8)}`;
-  return run(setting, ["find", ".", "-mindepth", "1", "-perm", mode, "-empty", "-delete"], {});
+  const command = ["find", ".", "-mindepth", "1", "-perm", mode, "-empty", "-delete"];
+  return runInDirectory(setting, command, {});
 }
 
 /** Gives a directory and all its files to one of an image's users. No link is followed. */
@@ -98,7 +101,7 @@ export function changeOwner(
   setting: ToolSetting,
   { uid, gid }: Pick<ImageUser, "uid" | "gid">,
 ): Promise<void> {
-  return run(setting, ["chown", "-hR", `+${uid}:+${gid}`, "."], {});
+  return runInDirectory(setting, ["chown", "-hR", `+${uid}:+${gid}`, "."], {});
 }
 
 /** Gives a directory, but not its files, to a user of an image if it is root's. */
@@ -106,7 +109,7 @@ export function takeFromRoot(
   setting: ToolSetting,
   { uid, gid }: Pick<ImageUser, "uid" | "gid">,
 ): Promise<void> {
-  return run(setting, ["chown", "--from=0:0", `+${uid}:+${gid}`, "."], {});
+  return runInDirectory(setting, ["chown", "--from=0:0", `+${uid}:+${gid}`, "."], {});
 }
 
 /** Hard-links files into the directory `target`. A symbolic link is not followed. */
@@ -116,7 +119,7 @@ export function linkFiles(
   target: string,
 ): Promise<void> {
   const input = [new TextEncoder().encode(paths.join("\0"))];
-  return run(setting, ["xargs", "-0", "ln", "-P", "-t", target, "--"], { input });
+  return runInDirectory(setting, ["xargs", "-0", "ln", "-P", "-t", target, "--"], { input });
 }
 
 /** The disk space that a directory takes; `null` if it cannot be measured. */
@@ -124,12 +127,13 @@ export async function diskUsage(setting: ToolSetting): Promise<number | null> {
   let text = "";
   const output = (bytes: Uint8Array) => void (text += new TextDecoder().decode(bytes));
   // It fails if a file is deleted meanwhile, but still prints the total.
-  await run(setting, ["du", "-sk", "."], { output }).catch(() => {});
+  await runInDirectory(setting, ["du", "-sk", "."], { output }).catch(() => {});
   return /^\d+\s/.test(text) ? 1_024 * parseInt(text) : null;
 }
 
-async function run(
-  { processes, isIsolated, hasImageUsers, directory: cwd, signal }: ToolSetting,
+/** Runs a tool as its setting says. If that fails, it throws the end of its standard error. */
+export async function runInDirectory(
+  { processes, isIsolated, hasImageUsers, fence, directory: cwd, signal }: ToolSetting,
   command: readonly string[],
   streams: ToolStreams,
 ): Promise<void> {
@@ -140,7 +144,7 @@ async function run(
   // As root, `tar` expects that it can unpack into a read-only directory.
   const hidesRoot = streams.input !== undefined;
   const isolation = isIsolated
-    ? { release: cwd, home: cwd, volumes: [], hidesRoot, hasImageUsers }
+    ? { release: cwd, home: cwd, volumes: [], hidesRoot, hasImageUsers, ...fence && { fence } }
     : undefined;
   const code = await runTool(processes, { command, cwd, env, isolation }, signal, {
     ...streams,

@@ -4,6 +4,7 @@ import {
   type FileSystem,
   type FileTree,
   type Millis,
+  type Processes,
   shellQuoted,
   sleep,
 } from "../../../base/core/mod.ts";
@@ -18,6 +19,7 @@ import { hasOnlyMountPoints } from "./mount_points.ts";
 import { nextPreviousId, previousAmong, previousOf } from "./previous.ts";
 import type { Marker } from "./rules.ts";
 import { SourceGuard } from "./source_guard.ts";
+import type { ToolSetting } from "./tools.ts";
 
 const MARKER = ".muster-volume";
 const SEEDED = `${MARKER}.seeded`;
@@ -25,6 +27,8 @@ const SETUP = `${MARKER}.setup`;
 const POSITION = ".muster-position";
 const ROUND_NUMBER = ".standby-sent";
 
+/** The scratch directory of a fetch. It is beside the volume's files: a rename needs one mount. */
+export const FETCHED: string = `${MARKER}.fetched`;
 /** In the place of a volume's name: the directory of a standby's round. */
 export const STORED_ROUND = ".standby-in";
 /** Likewise, the directory in which a holder runs the tools of rounds. */
@@ -58,6 +62,7 @@ export interface Scratch extends AsyncDisposable {
  *     volumes/APP/NAME/.muster-volume  the marker, beside them so that they start empty
  *     volumes/APP/NAME/.muster-volume.seeded  exists once no image may fill them
  *     volumes/APP/NAME/.muster-volume.setup   exists until a first start on them has succeeded
+ *     volumes/APP/NAME/.muster-volume.fetched/  during a fetch, the files that are arriving
  *     volumes/APP/NAME.restored/       likewise, a copy from a backup that is not in use yet
  *     volumes/APP/NAME.previous-TIME/  likewise, a copy that a restore or move has set aside
  *     volumes/APP/NAME/copies/         during a backup, consistent copies of some of the files
@@ -243,6 +248,17 @@ export class VolumeDisk {
   /** Whether a copy's files have their own owners, so that tools need the pool of user ids. */
   async hasImageUsers(place: VolumePlace): Promise<boolean> {
     return place.source === undefined && (await this.#readMarker(place))?.hasImageUsers === true;
+  }
+
+  /** Where a tool works on a copy's files. */
+  async toolSetting(
+    place: VolumePlace,
+    processes: Processes,
+    signal: AbortSignal,
+  ): Promise<ToolSetting> {
+    const isIsolated = this.files.confinedTo !== undefined;
+    const hasImageUsers = await this.hasImageUsers(place);
+    return { processes, isIsolated, hasImageUsers, directory: this.directoryOf(place), signal };
   }
 
   /**
@@ -454,10 +470,10 @@ export class VolumeDisk {
 
   /** An empty directory on the volumes' disk, until it is disposed of. */
   scratch(): Promise<Scratch>;
-  /** Likewise, `copies` beside a volume's files. */
-  scratch(place: VolumePlace): Promise<Scratch>;
-  async scratch(place?: VolumePlace): Promise<Scratch> {
-    return await this.#scratchAt(place ? `${this.homeOf(place)}/copies` : await this.#temporary());
+  /** Likewise, `copies` or {@linkcode FETCHED} beside a volume's files. */
+  scratch(place: VolumePlace, name?: string): Promise<Scratch>;
+  async scratch(place?: VolumePlace, name = "copies"): Promise<Scratch> {
+    return await this.#scratchAt(place ? `${this.homeOf(place)}/${name}` : await this.#temporary());
   }
 
   /** Likewise, for small files on the node's own disk, since the volumes' may be read-only. */
@@ -473,9 +489,11 @@ export class VolumeDisk {
 
   /** Starts to delete what an earlier process has left unfinished. */
   async cleanUp(): Promise<void> {
-    // A former primary makes no further backup, which would clear its scratch directory.
+    // No further backup or fetch may come, which would clear its scratch directory.
     for (const place of await this.list().catch(() => [])) {
-      await this.#abandonScratch(place).catch(() => {});
+      for (const name of ["copies", FETCHED]) {
+        await this.#abandon(`${this.homeOf(place)}/${name}`).catch(() => {});
+      }
     }
     const temporaries = `${this.#root}/.muster-tmp`;
     for (const name of await this.files.list(temporaries).catch(() => [])) {
@@ -488,8 +506,7 @@ export class VolumeDisk {
     await this.#removals;
   }
 
-  async #abandonScratch(place: VolumePlace): Promise<void> {
-    const path = `${this.homeOf(place)}/copies`;
+  async #abandon(path: string): Promise<void> {
     if (this.files.info(path) !== undefined) await this.files.rename(path, await this.#temporary());
   }
 

@@ -1,4 +1,4 @@
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertMatch } from "@std/assert";
 import { PUBLISH } from "../../../../lib/hosting/apps/compare/tools.ts";
 import { inFolder } from "../../../support/in_folder.ts";
 import { outputOf } from "../../../support/output_of.ts";
@@ -10,7 +10,9 @@ Deno.test("what a program creates during a fetch is neither replaced nor followe
       for file in kept/new kept/taken linked/a linked/deep/b; do echo old >stage/$file; done
       echo live >data/kept/taken; ln -s ../outside data/linked`);
     const publish = new Deno.Command("bash", { args: ["-c", PUBLISH, "stage"], cwd: folder });
-    assertEquals((await publish.output()).code, 1);
+    const { code, stderr } = await publish.output();
+    assertEquals(code, 1);
+    assertMatch(new TextDecoder().decode(stderr), /^(kept\/taken|linked\/.*)$/m);
     const found = await shell("grep -r . data outside | sort");
     assertEquals(found.trim(), "data/kept/new:old\ndata/kept/taken:live");
   }));

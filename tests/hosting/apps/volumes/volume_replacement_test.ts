@@ -1,6 +1,7 @@
 import { assert, assertEquals } from "@std/assert";
 import {
   discardRestored,
+  FETCHED,
   stageRestored,
   VolumeDisk,
 } from "../../../../lib/hosting/apps/volumes/mod.ts";
@@ -103,4 +104,19 @@ Deno.test("a restore keeps what earlier ones have replaced, or left half swapped
     const texts = [...Deno.readDirSync(`${folder}/volumes/wiki`)].map(({ name }) => name).sort()
       .map((name) => Deno.readTextFileSync(`${folder}/volumes/wiki/${name}/data/file`));
     assertEquals(texts, ["backup 8", "swapped", "writes", "backup 5"]);
+  }));
+
+Deno.test("a restart deletes what an interrupted backup or fetch has left beside a volume", () =>
+  inFolder(async (folder) => {
+    const place = { app: "wiki", name: "pages" };
+    const disk = new VolumeDisk(systemPorts(), SYSTEM_FILES, folder);
+    await disk.create(place, { id: "volume", epoch: 1 }, () => Promise.resolve());
+    await disk.scratch(place);
+    await disk.scratch(place, FETCHED);
+    await disk.cleanUp();
+    await disk.stop();
+    assertEquals((await disk.files.list(disk.homeOf(place))).toSorted(), [
+      ".muster-volume",
+      "data",
+    ]);
   }));

@@ -18,7 +18,7 @@ import { FLAGS, viewIn, volumeOf } from "./arguments.ts";
 
 /** Why each kind of file is left alone. */
 const REASONS: Readonly<Record<Exclude<Difference["state"], "missing">, string>> = {
-  differs: "the volume has another version, which you must delete to get this one",
+  differs: "the volume has another version: to get this one, first rename that",
   empty: "empty, as a power cut leaves a file that was not synced",
   database: "part of a database, which only muster volume adopt can bring back",
   blocked: "the volume has a file or link in place of the directory",
