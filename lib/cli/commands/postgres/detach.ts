@@ -10,7 +10,8 @@ export const detachCommand: Command = {
   summary: "let a Compose service run again that a server has replaced",
   usage: ["postgres detach DB [FLAGS]"],
   flags: FLAGS,
-  details: "Undeploy the server first. A deploy without replicated then starts the service on " +
+  details:
+    "Undeploy the server first. A deploy with replicated: false then starts the service on " +
     "its old volume, which lacks everything written since the move. No data is deleted.",
   examples: [["muster postgres detach pg-shop-db", "after muster undeploy pg-shop-db"]],
   arguments: [1, 1],
@@ -18,7 +19,7 @@ export const detachCommand: Command = {
     const [server = ""] = args.positionals;
     await using session = await AppSession.open(args, context);
     const { app } = await session.ask({ op: "end-redirect", server });
-    session.say(`A deploy without "replicated" now runs ${app} again, without ${server}'s data`);
+    session.say(`A deploy with replicated: false now runs ${app} again, without ${server}'s data`);
     if (args.isOn("json")) context.output.out(jsonLine({ server, app }));
     return EXIT.done;
   },

@@ -40,8 +40,7 @@ export function remarkInComposeTerms(remark: Remark, service: string): string {
 }
 
 function standbyAdvice(service: string, needs: readonly StandbyNeed[]): string {
-  const line = `Add x-muster: { ${service}: { standby: true } } for an asynchronous copy that ` +
-    "takes over";
+  const line = `Add x-muster: { ${service}: { standby: true } } for a second copy that takes over`;
   // Adding voters also adds a second member, so that need is not listed as well.
   const shown = needs[0] === "three-voters"
     ? needs.filter((each) => each !== "second-member")

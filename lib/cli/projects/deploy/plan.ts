@@ -225,12 +225,17 @@ export async function planProject(
  * loses writes. A service that already has volumes keeps what it has.
  */
 function checkNoneIsLeftOnOneHost({ name }: ComposeProject, apps: readonly PlannedApp[]): void {
-  const undecided = apps.filter(({ name, before, file, release }) =>
-    !before?.volumes.length && file["standby"] === undefined &&
-    release.plan.remarks.appAdvice[name]?.some((each) =>
-      typeof each === "object" && each.code === "STANDBY_MISSING" && each.needs.length === 0
-    )
-  ).flatMap(({ services }) => services);
+  const undecided = apps.filter(({ name, before, file, release: { plan: { remarks } } }) => {
+    // Restored or adopted volumes belong to no project yet, so `before` lacks them.
+    const created = remarks.notes.filter((each) =>
+      typeof each === "object" && each.code === "VOLUME_FROM_IMAGE"
+    );
+    const isNew = !before?.volumes.length && created.length === defaultVolumesOf(file).length;
+    return isNew && file["standby"] === undefined &&
+      remarks.appAdvice[name]?.some((each) =>
+        typeof each === "object" && each.code === "STANDBY_MISSING" && each.needs.length === 0
+      );
+  }).flatMap(({ services }) => services);
   if (undecided.length === 0) return;
   throw new UsageError(
     `Cannot deploy ${name}: the volumes of ${undecided.join(", ")} would be on one host only. ` +

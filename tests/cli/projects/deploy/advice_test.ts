@@ -14,8 +14,8 @@ interface Row {
   readonly expected: string;
 }
 
-const STANDBY = 'Add "standby": true to shop-db, for an asynchronous copy that takes over';
-const OPTION = "Add x-muster: { db: { standby: true } } for an asynchronous copy that takes over";
+const STANDBY = 'Add "standby": true to shop-db, for a second copy that takes over';
+const OPTION = "Add x-muster: { db: { standby: true } } for a second copy that takes over";
 const SECOND = "a second member that may vote, has --deploys, is up and is not drained";
 const TAGGED = 'a second member that may vote, matches "on", is up and is not drained';
 const NEW_VOLUME = { code: "VOLUME_FROM_IMAGE", volume: "rows", member: "ada" } as const;

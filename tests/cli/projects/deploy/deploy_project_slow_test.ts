@@ -243,6 +243,11 @@ Deno.test(
         const other = ["--dry-run", "--project", "other"];
         shop.file = COMPOSE_FILE.replace(/, http: \{.*?\}/, "");
         assertMatch(await shop.deploy(2, ...other), /volumes of db would be on one host only/);
+        // An adopted volume, like a restored one, belongs to no project until its next deploy.
+        host.write("data/volumes/found-db/rows/data/starts", "started");
+        succeeds(`cd ${host.folder}/data && chown -R --reference=muster.db volumes`);
+        await host.muster("volume adopt found-db/rows ada");
+        await shop.deploy(0, "--dry-run", "--project", "found");
         shop.file += "  failover: false\n";
         await shop.deploy(0, ...other);
         shop.file = `${file}  failover: true\n`;

@@ -174,8 +174,8 @@ function checkLosesNoData(request: Request, old: AppRecord): void {
     throw refusal(request, reason);
   }
   if (old.live !== null || !(hasVolumes(old) || isDeployed(old))) return;
-  const reason = `it does not run, so its data cannot be moved. First deploy without ` +
-    `"replicated", or delete the data with muster undeploy ${name} --purge`;
+  const reason = `it does not run, so its data cannot be moved. First deploy with ` +
+    `replicated: false, or delete the data with muster undeploy ${name} --purge`;
   throw refusal(request, reason);
 }
 
@@ -193,7 +193,7 @@ function checkOnlyNamesReach(request: Request, old: AppRecord): void {
   const [fixed] = [...privatePortsOf(application), ...publishedPortsOf(application)];
   if (fixed === undefined) return;
   const reason = `clients outside the project could write through the hosts' port ${fixed.port} ` +
-    `during the move. First deploy without that port, and without "replicated"`;
+    `during the move. First deploy without that port, and with replicated: false`;
   throw refusal(request, reason);
 }
 
