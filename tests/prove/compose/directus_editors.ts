@@ -9,14 +9,13 @@ import type { Machine } from "../machines/machine.ts";
 import { until } from "../machines/shell.ts";
 import type { Site } from "../machines/site.ts";
 
-/** As in `directus/production.yaml` and `directus/compose.yaml`. */
-const PLAIN_SITE: Site = { port: 8055, hosts: [] };
+/** As in the Compose files. */
 const TOKEN = "a-token-of-the-proof";
 
 const REQUEST_MS = 10_000;
 const UPLOAD_BYTES = 50_000;
 /** The pause between two writes of a kind. */
-const PACE_MS = { row: 250, upload: 500 } as const;
+const PACE_MS = { row: 500, upload: 250 } as const;
 
 /** A write that Directus has acknowledged. */
 export interface Write {
@@ -50,7 +49,7 @@ export class Editors implements AsyncDisposable {
   #working: Promise<unknown> | undefined;
   #isStopped = false;
 
-  constructor(servers: readonly Machine[], site: Site = PLAIN_SITE) {
+  constructor(servers: readonly Machine[], site: Site) {
     this.servers = servers;
     this.#site = site;
   }
@@ -98,8 +97,12 @@ export class Editors implements AsyncDisposable {
     }, timeoutMs);
   }
 
-  /** Reads every write so far. Returns those that are lost, and forgets them. */
-  async takeLosses(server: Machine): Promise<Loss[]> {
+  /**
+   * Reads every write so far. Returns those that are lost, and forgets them.
+   *
+   * @param filesSince of uploads that were acknowledged before this time, only the rows are read.
+   */
+  async takeLosses(server: Machine, filesSince = 0): Promise<Loss[]> {
     const endpoint = this.#endpointAt(server);
     const expected = [...this.#writes];
     const stored = new Set([
@@ -108,6 +111,7 @@ export class Editors implements AsyncDisposable {
     ]);
     const losses: Loss[] = [];
     for (const write of expected) {
+      if (stored.has(write.id) && write.acknowledgedAt < filesSince) continue;
       const damage = stored.has(write.id) ? await damageOfFile(endpoint, write) : "missing row";
       if (damage !== undefined) losses.push({ write, damage });
     }

@@ -4,7 +4,8 @@
 set -eu
 cd "$1"
 
-mkdir -p root/directus/uploads root/directus/extensions root/usr/local/bin root/usr/local/lib
+mkdir -p root/directus/database root/directus/extensions root/directus/uploads
+mkdir -p root/usr/local/bin root/usr/local/lib
 micromamba create -y -q -p "$PWD/node" --override-channels -c conda-forge nodejs=22
 # It finds its libraries relative to itself.
 cp node/bin/node root/usr/local/bin
@@ -16,11 +17,14 @@ cp -P node/lib/*.so* root/usr/local/lib
   cd root/directus
   echo '{ "private": true, "type": "module" }' >package.json
   npm install --ignore-scripts --no-audit --no-fund directus@11.17.4 pm2@6
-  # The only native module that Directus needs and npm has no binary of. It compiles faster at -O0.
-  cd node_modules/isolated-vm
-  CXXFLAGS=-O0 npm exec --offline -c 'node-gyp rebuild --release --jobs max'
-  rm -r build/Release/obj.target
-  cd ..
+  # The native modules that Directus needs and npm has no binary of. They compile faster at -O0.
+  cd node_modules
+  for module in isolated-vm sqlite3; do
+    cd "$module"
+    CFLAGS=-O0 CXXFLAGS=-O0 npm exec --offline -c 'node-gyp rebuild --release --jobs max'
+    rm -r build/Release/obj.target
+    cd ..
+  done
   find . -type f \( -name '*.map' -o -name '*.d.ts' \) -delete
 )
 

@@ -15,7 +15,7 @@ import { settledPrimary } from "../machines/observe.ts";
 import { until } from "../machines/shell.ts";
 import { awaitRounds } from "../machines/volumes.ts";
 import { Editors } from "./directus_editors.ts";
-import { describe, longestGapMs, RETURN_MS, roundAgeMs, secondsOf } from "./power_cuts.ts";
+import { describe, longestGapMs, RETURN_MS, secondsOf } from "./power_cuts.ts";
 import {
   assertNoPasswordShown,
   awaitNoProblem,
@@ -28,10 +28,9 @@ import { DIRECTUS } from "./stacks.ts";
 const SERVER = "pg-shop-db";
 const DEPLOY = "muster deploy compose.yaml -f production.yaml";
 const SQL = `muster postgres shell ${SERVER} content -- -Atc`;
-const UPLOADS = "shop-app";
-const WITH_STANDBY = [UPLOADS, "shop-redis"];
+const WITH_STANDBY = ["shop-app", "shop-redis"];
 
-/** Proves that the README's path works, and that it ends with a site that loses no row. */
+/** Proves that the README's path works, and that it ends with a site that loses no write. */
 export async function proveOneServer(fleet: Fleet): Promise<void> {
   const { lab, laptop } = fleet;
   const blocks = examplesOf(Deno.readTextFileSync(`${REPOSITORY}/README.md`))
@@ -88,11 +87,10 @@ export async function proveOneServer(fleet: Fleet): Promise<void> {
     await awaitNoProblem(laptop);
   }
 
-  /** The host stays away until the others take writes. Only the newest files may be lost. */
+  /** The host stays away until the others take writes. No write may be lost. */
   async function cutPower(lost: Machine): Promise<void> {
     const primary = await settledPrimary(laptop, servers, SERVER);
-    const listedAt = performance.now();
-    const safeUntil = listedAt - roundAgeMs(await awaitRounds(laptop, WITH_STANDBY), UPLOADS);
+    await awaitRounds(laptop, WITH_STANDBY);
     editors.servers = servers.filter((each) => each !== lost);
     const heal = lab.network.cut(lost.address);
     const cutAt = performance.now();
@@ -105,14 +103,10 @@ export async function proveOneServer(fleet: Fleet): Promise<void> {
     await editors.awaitWrites(RETURN_MS);
     await settledPrimary(laptop, servers, SERVER);
 
-    const losses = await editors.takeLosses(lost);
-    const unexpected = losses.filter(({ write, damage }) =>
-      damage === "missing row" || write.acknowledgedAt < safeUntil || write.sentAt > cutAt
-    );
-    assertEquals(describe(unexpected, cutAt), "nothing", "These writes should have been safe");
+    assertEquals(describe(await editors.takeLosses(lost), cutAt), "nothing");
     lab.passed(
       `${lost.name} loses power; the primary was on ${primary.name}. ${pauseSince(cutAt)}. ` +
-        `Lost: ${describe(losses, cutAt)}. Intact: ${editors.writes.length} writes`,
+        `All ${editors.writes.length} writes are intact`,
     );
   }
 

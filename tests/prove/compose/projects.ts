@@ -14,14 +14,14 @@ export const PASSWORD = /password-[0-9a-f]{8}/;
 const VARIABLES = ["DB_PASSWORD", "CACHE_PASSWORD"]
   .map((name) => `${name}=password-${crypto.randomUUID()}\n`).join("");
 
-/** Boots three servers, and makes them a cluster. */
-export async function setUpServers(fleet: Fleet): Promise<[Machine, Machine, Machine]> {
+/** Boots three servers, and makes them a cluster with these flags of `muster machine init`. */
+export async function setUpServers(fleet: Fleet, flags = ""): Promise<[Machine, Machine, Machine]> {
   const servers = await Promise.all([
     fleet.server("ada"),
     fleet.server("grace"),
     fleet.server("alan"),
   ]);
-  await fleet.machine("init ada grace alan");
+  await fleet.machine(`init ada grace alan ${flags}`);
   return servers;
 }
 

@@ -21,7 +21,14 @@ export interface NoteStack extends Stack {
 }
 
 /** The public ports in the override files. */
-export const PORTS = { board: 8080, blog: 8081, staging: 8082, cache: 16379 } as const;
+export const PORTS = {
+  board: 8080,
+  blog: 8081,
+  staging: 8082,
+  cache: 16379,
+  directus: 8055,
+  directusSqlite: 8056,
+} as const;
 
 /** nginx in front of a program, whose notes pass through Redis and a worker to PostgreSQL. */
 export const BOARD: NoteStack = {
@@ -53,4 +60,11 @@ export const DIRECTUS: Stack = {
     "library/postgres:17": officialPostgres,
     "library/redis:8": redis,
   },
+};
+
+/** The same application with SQLite and uploads. */
+export const DIRECTUS_SQLITE: Stack = {
+  name: "lite",
+  directory: `${import.meta.dirname}/directus_sqlite`,
+  images: { "directus/directus:11": directus },
 };
