@@ -62,9 +62,9 @@ export const DIRECTUS: Stack = {
   },
 };
 
-/** The same application with SQLite and uploads. */
+/** The same application with SQLite and uploads. `DIRECTUS` pushes its large image. */
 export const DIRECTUS_SQLITE: Stack = {
   name: "lite",
   directory: `${import.meta.dirname}/directus_sqlite`,
-  images: { "directus/directus:11": directus },
+  images: {},
 };
