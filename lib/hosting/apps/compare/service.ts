@@ -22,13 +22,19 @@ type CopyRead = RequestOf<typeof COPY_READ_SERVICE>;
 
 /** What comparisons need of their member. */
 export interface CompareDependencies {
+  /** This node. */
   readonly node: NodeContext;
+  /** Starts tools. */
   readonly processes: Processes;
+  /** Calls other members. */
   readonly members: MemberCalls;
+  /** The directories of its volumes. */
   readonly disk: VolumeDisk;
+  /** The release of an application that runs here. */
   applicationOf(app: string): Application | undefined;
   /** Throws unless the application's volumes are in use here, and keeps them from moving. */
   command(app: string, signal: AbortSignal): Promise<LiveCommand>;
+  /** Resolves once a standby that is in sync has the changes so far. */
   awaitStandby(app: string): Promise<void>;
 }
 

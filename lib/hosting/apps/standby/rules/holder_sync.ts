@@ -23,6 +23,7 @@ import {
 
 /** A holder's phase. Each change makes a new object, so a late answer can tell that it is late. */
 export interface HolderSync {
+  /** See the diagram above. */
   readonly phase: "holding" | "in-sync" | "leaving" | "behind";
   /** When it last began or ceased to hold responses. */
   readonly since: Millis;
