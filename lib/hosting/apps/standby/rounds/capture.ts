@@ -11,6 +11,7 @@ import {
   type ProcessFence,
 } from "../../../../base/core/mod.ts";
 import {
+  CAPTURE_ATTEMPTS,
   FITTING_PASS_PERCENT,
   FUTILE_PASSES_MS,
   HOPEFUL_PASS_PERCENT,
@@ -25,6 +26,8 @@ import type { RoundOrder, SentRound } from "./round.ts";
 export interface Passes {
   /** Makes one pass. With `isPaused`, it first looks at the programs' memory mappings. */
   pass(isPaused: boolean): Promise<PassReport>;
+  /** See `Reader.confirmGrowth`. */
+  confirmGrowth(): Promise<boolean>;
   /** The largest file that the round has read, if it is large. */
   largest(): LargeFile | undefined;
 }
@@ -54,7 +57,15 @@ export class Captures {
   }
 
   /** Makes passes until the round is one moment, or without a fence until they gain no more. */
-  async capture({ fence, pauseMs, isFinal }: RoundOrder, passes: Passes): Promise<SentRound> {
+  async capture(order: RoundOrder, passes: Passes): Promise<SentRound> {
+    for (let attempt = 0; attempt < CAPTURE_ATTEMPTS; attempt++) {
+      const round = await this.#attempt(order, passes);
+      if (await passes.confirmGrowth()) return round;
+    }
+    throw new Error("large files keep changing just after they were read");
+  }
+
+  async #attempt({ fence, pauseMs, isFinal }: RoundOrder, passes: Passes): Promise<SentRound> {
     let lastMs = Infinity;
     let futileMs = 0;
     while (true) {

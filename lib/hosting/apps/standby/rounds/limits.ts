@@ -7,6 +7,8 @@
 export const REMOVED_NAME_BYTES = 134_217_728;
 /** Milliseconds of passes that do not get shorter, until a pause is cheaper than more of them. */
 export const FUTILE_PASSES_MS = 40;
+/** Attempts at a moment: each fails only if a large file has just ceased to grow at its end. */
+export const CAPTURE_ATTEMPTS = 10;
 /** Milliseconds between two looks at the programs' memory mappings, each of which takes about 10. */
 export const MAPPINGS_MS = 1_000;
 /** Factor from the duration of such a look to the next, so that a slow one takes 2 % of a core. */

@@ -208,7 +208,11 @@ export class RoundSender {
       this.#checkGap(report.gap, order, isCompared);
       return report;
     };
-    const round = await this.#captures.capture(order, { pass, largest: () => this.#largest });
+    const round = await this.#captures.capture(order, {
+      pass,
+      confirmGrowth: () => reader.call("confirmGrowth"),
+      largest: () => this.#largest,
+    });
     // A move's source may be read-only. After a handover, these files are the standby's copy.
     const needsSync = fence !== undefined && round.hasChanges;
     await Promise.all([reader.call("flush"), needsSync && reader.call("sync"), order.verify()]);

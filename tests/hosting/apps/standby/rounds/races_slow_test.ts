@@ -180,3 +180,39 @@ test("read-only directories need no nested user namespace", async (pair) => {
   await pair.send();
   await pair.assertCopy();
 });
+
+test("a large file that only grows is not read in the pause, but its edits arrive", async (pair) => {
+  await pair.shell("head -c 40000000 /dev/zero >upload");
+  const send = async (script: string) => {
+    await pair.shell(`${script}; echo more >>upload`);
+    await pair.send();
+    await pair.shell(`cmp upload '${pair.copy}/files/upload'`);
+  };
+  for (const script of [":", ":", "echo edit | dd of=upload bs=1M seek=9 conv=notrunc", ":"]) {
+    await send(script);
+  }
+  const script = `import sys
+sys.stdin.readline()
+print("done")
+with open("upload", "ab", 0) as file:
+    while file.write(b"x"): pass`;
+  await using program = await startProgram(pair, script);
+  await program.ask("");
+  let readInPause = 0;
+  const read = async () => {
+    const io = await pair.shell(
+      `cat $(pgrep -g ${pair.started.holder[0]!.pid} | sed 's|.*|/proc/&/io|')`,
+    );
+    return [...io.matchAll(/rchar: (\d+)/g)].reduce((sum, [, bytes]) => sum + Number(bytes), 0);
+  };
+  const pause: ProcessFence["pause"] = async (limitMs) => {
+    const paused = await program.fence.pause(limitMs);
+    const before = await read();
+    return {
+      resume: () =>
+        read().then((after) => readInPause ||= after - before).then(() => paused.resume()),
+    };
+  };
+  await pair.send({ fence: fakeFence({ pause }) });
+  assert(readInPause < 10_000_000, `${readInPause} bytes`);
+});

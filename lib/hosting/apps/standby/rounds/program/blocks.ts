@@ -24,6 +24,8 @@ export interface SentFile extends Pick<Status, "size" | "changedAt"> {
   readonly blocks: KnownBlocks;
   /** When it was read, in Unix milliseconds. */
   readonly readAt: number;
+  /** Whether it is large, and had only been appended to, like an upload in progress. */
+  readonly isGrowing: boolean;
 }
 
 const batch = new Uint8Array(PIECE_BYTES);
@@ -82,14 +84,18 @@ export class BlockHasher {
 
   /** Whether a file is known to have the contents that were sent. */
   async matchesFile(file: OpenFile, sent: SentFile | undefined): Promise<boolean> {
-    if (sent?.size !== file.status().size) return false;
+    return sent?.size === file.status().size && await this.startsWith(file, sent.blocks, sent.size);
+  }
+
+  /** Whether a file's first `size` bytes are the known ones. */
+  async startsWith(file: OpenFile, known: KnownBlocks, size: number): Promise<boolean> {
     let count = 0;
-    for (const blocks of readBlocks(file, sent.size)) {
-      const areSame = await Promise.all(blocks.map((block) => this.matches(sent.blocks, block)));
+    for (const blocks of readBlocks(file, size)) {
+      const areSame = await Promise.all(blocks.map((block) => this.matches(known, block)));
       if (areSame.includes(false)) return false;
       count += blocks.length;
     }
-    return count === sent.blocks.size;
+    return count === known.size;
   }
 
   /** Yields the blocks from `first` on that differ from the known ones, and updates those. */

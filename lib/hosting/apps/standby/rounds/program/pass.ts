@@ -25,6 +25,8 @@ export interface PassContext {
   readonly patched: Marks;
   /** The logs of which only the end was read. */
   readonly unverified: Set<string>;
+  /** Likewise the growing files in this round, which compares the rest before it ends. */
+  readonly assumed: Set<string>;
   emit(patch: Patch, data?: Uint8Array): Promise<void> | void;
   askHashes(path: string): Promise<BlockHashes | null>;
   announce(file: LargeFile): void;
@@ -132,6 +134,7 @@ export class Pass {
 
   async #sendFile(path: string, mark: number): Promise<void> {
     const { feed, sent, silent, hasher, emit, announce, keepForSync } = this.#context;
+    const { unverified, assumed } = this.#context;
     const readAt = Date.now();
     using owner = new DisposableStack();
     const file = OpenFile.read(feed.locate(path));
@@ -143,17 +146,22 @@ export class Pass {
     // A file with several names is sent whole, so that replaying its `link` patches is safe.
     if (links > 1 && mark === SUSPECT && await hasher.matchesFile(file, sent.get(path))) return;
     const known = mark === NEW || links > 1 ? undefined : await this.#knownBlocks(path, size);
-    const first = mark === LOGGED && known ? await this.#unchangedBlocks(path, file, status) : 0;
+    const old = sent.get(path);
+    const readsEnd = mark === LOGGED || (mark === CHANGED && old?.isGrowing);
+    const first = readsEnd && known ? await this.#unchangedBlocks(path, file, status) : 0;
     const head = { op: "file", path, size, isSparse, isDelta: known !== undefined } as const;
     const blocks = known ?? new Map();
     let hasBegun = mark !== SUSPECT || known === undefined;
     if (hasBegun) await this.#begin(head, mark);
+    if (first > 0) (mark === LOGGED ? unverified : assumed).add(path);
+    let isGrowing = old !== undefined && size > Math.max(old.size, REMEMBERED_FILE_BYTES);
     for await (const [index, bytes] of hasher.differences(file, size, blocks, first)) {
+      isGrowing &&= (index + 1) * BLOCK_BYTES > (old?.size ?? 0);
       if (!hasBegun) await this.#begin(head);
       hasBegun = true;
       await emit({ op: "block", path, at: index * BLOCK_BYTES }, bytes);
     }
-    sent.set(path, { blocks, size, changedAt, readAt });
+    sent.set(path, { blocks, size, changedAt, readAt, isGrowing });
     if (!hasBegun) return;
     await this.#finish(path, status);
     owner.move();
@@ -169,13 +177,13 @@ export class Pass {
     return hashes === null ? undefined : new Map(hashes);
   }
 
-  /** How many blocks of a log need no reading: it has grown, and its first and last are the same. */
+  /** How many blocks of a file need no reading: it has grown, and its first and last are the same. */
   async #unchangedBlocks(
     path: string,
     file: OpenFile,
     { size, changedAt }: Status,
   ): Promise<number> {
-    const { sent, hasher, unverified } = this.#context;
+    const { sent, hasher } = this.#context;
     const old = sent.get(path);
     const count = Math.floor((old?.size ?? 0) / BLOCK_BYTES);
     if (old === undefined || count === 0 || size < old.size) return 0;
@@ -184,7 +192,6 @@ export class Pass {
       const [[block] = []] = readBlocks(file, (index + 1) * BLOCK_BYTES, index);
       if (block === undefined || !await hasher.matches(old.blocks, block)) return 0;
     }
-    unverified.add(path);
     return count;
   }
 

@@ -48,6 +48,7 @@ export class Reader {
       hasher: new BlockHasher(),
       patched: new Map(),
       unverified: new Set(),
+      assumed: new Set(),
       emit: (patch, data) => this.#emit(patch, data),
       askHashes: (path) => this.#askHashes(path),
       announce: (file) => void tell({ op: "reading", ...file }),
@@ -124,6 +125,26 @@ export class Reader {
     if (hasSent && !isPaused && !feed.hasMarks) await this.#markSilentWrites();
     const isMoment = !feed.hasMarks;
     return { hasPatches: patched.size > 0, isMoment, readMs, gap: feed.gap };
+  }
+
+  /**
+   * Whether the growing files, of which passes have read only the end, still begin as they did. They
+   * then did so at the round's moment too, and no pause had to last while they were read.
+   */
+  async confirmGrowth(): Promise<boolean> {
+    const { feed, sent, hasher, assumed } = this.#context;
+    let isConfirmed = true;
+    for (const path of assumed) {
+      const old = sent.get(path);
+      const isFile = statusOf(feed.locate(path))?.type === "file";
+      using file = isFile ? OpenFile.read(feed.locate(path)) : undefined;
+      if (old && file && await hasher.startsWith(file, old.blocks, old.size)) continue;
+      if (old) sent.set(path, { ...old, isGrowing: false });
+      feed.mark(path, CHANGED);
+      isConfirmed = false;
+    }
+    assumed.clear();
+    return isConfirmed;
   }
 
   /** Passes on the patches that are left. */
