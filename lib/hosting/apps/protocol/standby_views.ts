@@ -78,10 +78,13 @@ export function returnedCopyOf(volume: VolumeView): ReturnedCopy | undefined {
 
 /** A sentence that says how to get the writes that a failover missed from the old holder's files. */
 export function missedWritesText(
-  { app, name }: VolumeView,
+  { app, name, standby, pastFailover }: VolumeView,
   copy: Pick<VolumeCopyView, "member"> & { readonly id?: string },
 ): string {
-  return `${copy.member.name} may have writes to ${app}/${name} that the standby missed: ` +
+  const writes = (standby?.failover ?? pastFailover)?.wasInSync
+    ? "unacknowledged writes"
+    : "writes";
+  return `${copy.member.name} may have ${writes} to ${app}/${name} that the standby missed: ` +
     compareAdvice(`${app}/${name}`, copy.member.name, copy.id);
 }
 
