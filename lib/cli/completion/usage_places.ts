@@ -50,6 +50,7 @@ const KINDS: Readonly<Record<string, WordKind>> = {
   "NEW": "free",
   "NODE": "members",
   "P": "keys",
+  "PATH": "free",
   "PATTERN": "free",
   "PORT": "free",
   "PREFIX": "keys",

@@ -28,7 +28,7 @@ const REASONS: Readonly<Record<Exclude<Difference["state"], "missing">, string>>
 export const compareCommand: Command = {
   name: "volume compare",
   summary: "show or fetch the files that a previous copy has and the volume lacks",
-  usage: ["volume compare VOLUME [PATH...] [FLAGS]"],
+  usage: ["volume compare VOLUME [PATH…] [FLAGS]"],
   flags: [
     { name: "fetch", summary: "add the missing files to the volume, and overwrite nothing" },
     { name: "copy", value: "ID", summary: "this copy in muster volume list: an id, or old" },
