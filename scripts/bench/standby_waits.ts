@@ -16,7 +16,7 @@ import { layOut, whole } from "./table.ts";
 const FILE_BYTES = 1_000;
 /** A database of 10 MB. */
 const ROWS = 10_000;
-const UPLOAD: RequestInit = { method: "POST", body: randomBytes(200_000) };
+const UPLOAD: RequestInit = { method: "POST", body: new Uint8Array(randomBytes(200_000)) };
 const UPLOADERS = 32;
 
 type Figures = Record<"getMs" | "postMs" | "uploadMs" | "commitMs" | "uploadsPerSecond", number>;
