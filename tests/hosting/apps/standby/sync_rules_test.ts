@@ -93,6 +93,6 @@ Deno.test("nothing waits for an asynchronous standby, even if its rounds fail", 
     assignment: () => ({ standby, run: { release: releases[1] } }),
     releases: () => [],
   };
-  const rounds = { catchUp: () => Promise.reject(new Error("it is away")), lastRound: {} };
+  const rounds = { catchUp: () => Promise.reject(new Error("it is away")) };
   await new ResponseGate(context as never, rounds as never, {} as never, () => {}).pass();
 });

@@ -162,8 +162,8 @@ Deno.test("a large file stalls responses ever more rarely, and status names it",
     (catchUp) =>
       async function (this: OutgoingRounds) {
         const ms = delayMs();
-        const lastRound = { slowest: ms > 0 ? slowest : undefined };
-        Object.defineProperty(this, "lastRound", { value: lastRound, configurable: true });
+        const value = ms > 0 ? slowest : undefined;
+        Object.defineProperty(this, "largest", { value, configurable: true });
         if (ms > 0) await sleep(world.process(1).clock, ms);
         await catchUp.call(this);
       },

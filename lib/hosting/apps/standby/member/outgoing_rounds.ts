@@ -69,8 +69,8 @@ export class OutgoingRounds {
   }
 
   /** The largest file of the round in progress or of the last one, if it is large. */
-  get lastRound(): { readonly slowest: StandbyLink["largest"] } {
-    return { slowest: this.#link?.largest };
+  get largest(): StandbyLink["largest"] {
+    return this.#link?.largest;
   }
 
   /** What the master needs to know of the files and their rounds. */

@@ -184,7 +184,7 @@ export class ResponseGate {
   /** Remembers the large file that has made a wait long, and returns whether that was a stall. */
   #noteWait(startedAt: Millis): boolean {
     const at = this.#context.node.ports.clock.now();
-    const { slowest } = this.#rounds.lastRound;
+    const slowest = this.#rounds.largest;
     if (slowest === undefined || at - startedAt < SLOW_HOLD_MS) return false;
     const path = firstWords(slowest.path, ROUND_ERROR_CHARACTERS);
     this.#slow = { file: { path, bytes: slowest.bytes }, at };
