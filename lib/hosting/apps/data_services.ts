@@ -101,7 +101,9 @@ export const VOLUMES_SERVICE = tableService("muster.apps-volumes", { from: "vote
     request: object({ ...place, marker }, { source: path as Shape<string | undefined> }),
     reply: reply<string | null>("A warning, if there is one"),
   },
-  /** The target's stream of a move. Its one chunk is the grant for rounds from the member `peer`. */
+  /**
+   * The target's stream of a move. Its one chunk is the grant for rounds from the member `peer`.
+   */
   "receive": { request: object({ ...place, marker }, { peer: string }), reply: nothing },
   /** The source's stream of a move. Only a master of 0.8.0 names no `peer`. */
   "send": { request: object({ ...place, marker }, { peer: string, grant: id }), reply: nothing },

@@ -65,7 +65,9 @@ export const HOP_REUSE_MS = 30_000;
 export const HOP_RETRY_MS = 1_000;
 /** Milliseconds that a forwarder adds to `responseTimeoutMs`, so the worker's member reports it. */
 export const HOP_GRACE_MS = 1_000;
-/** Milliseconds that a response waits for a standby. Only a stalled node takes so long to decide. */
+/**
+ * Milliseconds that a response waits for a standby. Only a stalled node takes so long to decide.
+ */
 export const STANDBY_WAIT_MS = 30_000;
 /** Bytes of a response that waits for a standby, beyond which its worker is paused: one read. */
 export const HELD_BODY_BYTES = 65_536;

@@ -111,7 +111,9 @@ export interface VolumeWriters {
   mappedInodes(): Promise<ReadonlySet<string>>;
 }
 
-/** Among `mappedInodes` if a process uses Linux's asynchronous I/O, of which inotify says nothing. */
+/**
+ * Among `mappedInodes` if a process uses Linux's asynchronous I/O, of which inotify says nothing.
+ */
 export const ASYNC_IO = "aio";
 
 /** The application whose volumes a process can write, if any. */

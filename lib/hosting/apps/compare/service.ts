@@ -49,7 +49,9 @@ export class Comparisons {
     this.#dependencies = dependencies;
   }
 
-  /** @internal On the holder: streams the differences, and with `fetches` adds the missing files. */
+  /**
+   * @internal On the holder: streams the differences, and with `fetches` adds the missing files.
+   */
   async compare(request: Comparison, call: ServedCall): Promise<null> {
     const { node, processes, disk, applicationOf, command } = this.#dependencies;
     const { app, name, id, member, paths } = request;

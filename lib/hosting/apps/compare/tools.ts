@@ -32,7 +32,9 @@ merge() (
 merge ""
 ! find "$0" ! -type d -printf '%P\\n' -quit | grep -a '' >&2`;
 
-/** Lets one user's tools read and rename its files whatever their modes, if the host allows that. */
+/**
+ * Lets one user's tools read and rename its files whatever their modes, if the host allows that.
+ */
 const IGNORING_MODES = `own="unshare --map-current-user --keep-caps"
 $own true 2>/dev/null || own=
 exec $own "$@"`;

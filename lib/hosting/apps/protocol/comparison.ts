@@ -17,7 +17,8 @@ import { COMPARED_PATHS } from "./limits.ts";
 export interface Difference {
   /**
    * Only a `missing` one is fetched. `differs`: in type, size or time. `empty`: it has no contents.
-   * `database`: it is part of one. `blocked`: the volume has a file or link in place of its directory.
+   * `database`: it is part of one. `blocked`: the volume has a file or link in place of its
+   * directory.
    */
   readonly state: "missing" | "differs" | "empty" | "database" | "blocked";
   /** Relative to the volume. */

@@ -28,7 +28,9 @@ export const STANDBY_START_MS = 60_000;
 export const DESCRIBE_MS = 3_000;
 /** Milliseconds from a change until its round, in which a response usually asks for one. */
 export const ROUND_DELAY_MS = 500;
-/** Factor from a pause to the next round, up to the interval, so that programs pause 2 % at most. */
+/**
+ * Factor from a pause to the next round, up to the interval, so that programs pause 2 % at most.
+ */
 export const PAUSE_REST_FACTOR = 50;
 /** Milliseconds between rounds without a change: they carry logs, and show that both disks work. */
 export const ROUND_INTERVAL_MS = 10_000;

@@ -15,7 +15,9 @@ const CONNECTION_HEADERS = /\r\n(connection|keep-alive)[ \t]*:(.*(?:\r\n[ \t].*)
 
 /** The requests and responses of one connection. */
 export class RelayedHttpTracker {
-  /** Whether the last bytes from the server may begin or complete a response to an unsafe method. */
+  /**
+   * Whether the last bytes from the server may begin or complete a response to an unsafe method.
+   */
   mayAcknowledge = false;
   /** `undefined` once the tracker has given up on this connection. */
   #readers: { readonly requests: MessageReader; readonly responses: MessageReader } | undefined = {

@@ -10,9 +10,9 @@ import { readTrees, type SandboxGroup, type TreeProcess } from "./process_trees.
 /** Milliseconds for reading the maps. It takes a few, unless a process hangs on its disk. */
 const MAPS_MS: Millis = 30_000;
 /**
- * A shared, writable mapping in proc_pid_maps(5), up to its inode number, and the name of a ring of asynchronous I/O. Read-only mappings are
- * left out, even if `mprotect` could make them writable: SQLite and LMDB map whole databases that
- * way, and those would be read again for every copy.
+ * A shared, writable mapping in proc_pid_maps(5), up to its inode number, and the name of a ring of
+ * asynchronous I/O. Read-only mappings are left out, even if `mprotect` could make them writable:
+ * SQLite and LMDB map whole databases that way, and those would be read again for every copy.
  */
 const SHARED_WRITABLE = "^[^ ]+ .w.s [^ ]+ [^ ]+ [0-9]+( +/.aio. )?";
 

@@ -87,7 +87,10 @@ export class LocalCopies {
     };
   }
 
-  /** Stores the rounds of a stream. It interrupts an earlier one, which the holder must have given up. */
+  /**
+   * Stores the rounds of a stream. It interrupts an earlier one, which the holder must have given
+   * up.
+   */
   async receive(
     { generation, number }: { readonly generation: string; readonly number: number },
     call: ServedCall,

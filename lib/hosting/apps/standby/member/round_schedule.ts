@@ -6,7 +6,9 @@ import {
   ROUND_REST_FACTOR,
 } from "../limits.ts";
 
-/** When the next *round* (a copy of the volumes to their standby) is due, unless one is asked for. */
+/**
+ * When the next *round* (a copy of the volumes to their standby) is due, unless one is asked for.
+ */
 export class RoundSchedule {
   /** When a round is due even if nothing has changed. */
   regularAt: Millis = 0;

@@ -13,8 +13,8 @@ import type { AppContext } from "./dependencies.ts";
  * link replaces this one when the standby changes, or the volumes' generation does, as after a
  * restore.
  *
- * A round's number is stored beside the volumes before the round is committed. A standby with a higher
- * number therefore shows that the holder's disk has gone back in time.
+ * A round's number is stored beside the volumes before the round is committed. A standby with a
+ * higher number therefore shows that the holder's disk has gone back in time.
  */
 export class StandbyLink {
   readonly member: NamedMember;

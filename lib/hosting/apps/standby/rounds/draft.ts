@@ -19,8 +19,8 @@ export class DiskFull extends Error {
 }
 
 /**
- * Deletes all in the sandbox's directory but `RECORD` and the trees `kept`. `FileSystem.remove` would
- * not do: it may change the modes of files, which other trees and promoted volumes share.
+ * Deletes all in the sandbox's directory but `RECORD` and the trees `kept`. `FileSystem.remove`
+ * would not do: it may change the modes of files, which other trees and promoted volumes share.
  */
 export async function sweep(sandbox: Sandbox, kept: readonly number[]): Promise<void> {
   const skip = `case $name in ${[RECORD, ...kept].join("|")}) continue; esac`;

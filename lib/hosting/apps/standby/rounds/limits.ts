@@ -9,7 +9,9 @@ export const REMOVED_NAME_BYTES = 134_217_728;
 export const FUTILE_PASSES_MS = 40;
 /** Attempts at a moment: each fails only if a large file has just ceased to grow at its end. */
 export const CAPTURE_ATTEMPTS = 10;
-/** Milliseconds between two looks at the programs' memory mappings, each of which takes about 10. */
+/**
+ * Milliseconds between two looks at the programs' memory mappings, each of which takes about 10.
+ */
 export const MAPPINGS_MS = 1_000;
 /** Factor from the duration of such a look to the next, so that a slow one takes 2 % of a core. */
 export const MAPPINGS_REST_FACTOR = 50;
@@ -49,5 +51,7 @@ export const PAUSE_RETRY_FACTOR = 4;
 export const PAUSE_RETRY_MAX_MS = 3_600_000;
 /** Percent of `pauseMs` that a pass may take before a pause, which must also stop the programs. */
 export const FITTING_PASS_PERCENT = 80;
-/** Percent up to which a pause is still tried now and then: it may be faster without the programs. */
+/**
+ * Percent up to which a pause is still tried now and then: it may be faster without the programs.
+ */
 export const HOPEFUL_PASS_PERCENT = 200;

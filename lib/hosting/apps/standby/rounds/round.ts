@@ -50,7 +50,9 @@ export interface RoundSource extends Pick<Round, "volumes"> {
 
 /** A round to send. */
 export interface RoundOrder extends RoundSource, Pick<Round, "number"> {
-  /** The processes that can write them. Without it nothing pauses, so the round may be no moment. */
+  /**
+   * The processes that can write them. Without it nothing pauses, so the round may be no moment.
+   */
   readonly fence: ProcessFence | undefined;
   /** Whether the volumes are given up after it. It then also checks the feed of changes. */
   readonly isFinal?: boolean;

@@ -36,7 +36,9 @@ const [CREATE, DELETE, OVERFLOW, IGNORED, IS_DIRECTORY] = [
 const [ONLY_DIRECTORY, DO_NOT_FOLLOW] = [0x1000000, 0x2000000];
 const NAME_EVENTS = CREATE | DELETE | MOVED_FROM | MOVED_TO;
 const MASK = MODIFY | ATTRIB | CLOSE_WRITE | NAME_EVENTS | ONLY_DIRECTORY | DO_NOT_FOLLOW;
-/** LevelDB, RocksDB and Kafka keep their data in files like `000003.log`, which are no such logs. */
+/**
+ * LevelDB, RocksDB and Kafka keep their data in files like `000003.log`, which are no such logs.
+ */
 const LOG = /^(?!\d+\.log$).*\.log$/s;
 
 /** Whether a directory above a path is marked as a whole. */
@@ -63,7 +65,9 @@ export function checkLength(path: string): void {
 export class Feed {
   /** See `PassReport.gap`. It is never cleared. */
   gap: PassReport["gap"];
-  /** The marks beyond which it gives up. Those from a comparison raise it: a retry finds them too. */
+  /**
+   * The marks beyond which it gives up. Those from a comparison raise it: a retry finds them too.
+   */
   maxMarks: number = MARKED_PATHS;
   /** The files that a writer has closed. It may have written them through a mapping. */
   readonly closed: Set<string> = new Set();

@@ -169,8 +169,8 @@ export class Inotify {
   }
 
   /**
-   * Passes on the events that are queued now, and returns their bytes. The kernel queues each before
-   * its system call returns.
+   * Passes on the events that are queued now, and returns their bytes. The kernel queues each
+   * before its system call returns.
    */
   drain(take: (watch: number, mask: number, name: string) => void): number {
     const FIONREAD = 0x541bn;

@@ -14,7 +14,9 @@ export const PAUSED_BYTES = 67_108_864;
 export const REMEMBERED_FILE_BYTES = 8_388_608;
 /** Bytes that the holder remembers of the files that it has sent: a few databases' logs. */
 export const REMEMBERED_BYTES = 33_554_432;
-/** Small files that the holder remembers, and large ones: more than a database changes at a time. */
+/**
+ * Small files that the holder remembers, and large ones: more than a database changes at a time.
+ */
 export const REMEMBERED_FILES = 4_096;
 /** Changed paths beyond which the feed gives up: they take 100 MB, and rsync finds them as fast. */
 export const MARKED_PATHS = 1_000_000;

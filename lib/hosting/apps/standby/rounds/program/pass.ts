@@ -177,7 +177,9 @@ export class Pass {
     return hashes === null ? undefined : new Map(hashes);
   }
 
-  /** How many blocks of a file need no reading: it has grown, and its first and last are the same. */
+  /**
+   * How many blocks of a file need no reading: it has grown, and its first and last are the same.
+   */
   async #unchangedBlocks(
     path: string,
     file: OpenFile,

@@ -128,8 +128,8 @@ export class Reader {
   }
 
   /**
-   * Whether the growing files, of which passes have read only the end, still begin as they did. They
-   * then did so at the round's moment too, and no pause had to last while they were read.
+   * Whether the growing files, of which passes have read only the end, still begin as they did.
+   * They then did so at the round's moment too, and no pause had to last while they were read.
    */
   async confirmGrowth(): Promise<boolean> {
     const { feed, sent, hasher, assumed } = this.#context;
@@ -157,8 +157,8 @@ export class Reader {
   }
 
   /**
-   * Makes what the round has sent durable. Otherwise a power cut could take a write from the holder,
-   * and the next round would take it from the standby too.
+   * Makes what the round has sent durable. Otherwise a power cut could take a write from the
+   * holder, and the next round would take it from the standby too.
    */
   async sync(): Promise<void> {
     if (this.#unsynced === undefined) await this.syncAll();

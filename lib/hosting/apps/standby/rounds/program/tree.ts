@@ -169,7 +169,9 @@ export class Tree implements Disposable {
     this.#open(place, newSize);
   }
 
-  /** Writes a block. In a sparse file it writes only the pages that differ, which keeps the holes. */
+  /**
+   * Writes a block. In a sparse file it writes only the pages that differ, which keeps the holes.
+   */
   #write(at: number, block: Uint8Array): void {
     if (!this.#isSparse) return this.#file?.writeAt(at, block);
     for (let from = 0; from < block.length; from += PAGE_BYTES) {
