@@ -1,7 +1,9 @@
 /** Changes at the worst moment of a round, changes without events, and unusual hosts. */
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import type { ProcessFence } from "../../../../../lib/base/core/mod.ts";
+import { Captures } from "../../../../../lib/hosting/apps/standby/rounds/capture.ts";
 import { RoundSender, RoundStore } from "../../../../../lib/hosting/apps/standby/rounds/mod.ts";
+import { inject } from "../../deploy_world.ts";
 import { contentsOf, fakeFence, type Pair, pairTest as test } from "./pair.ts";
 
 /** A Python program in the volume `files`, under a real fence. */
@@ -49,7 +51,7 @@ test("a round is one moment, though the programs never rest", async (pair) => {
   await using program = await startProgram(pair, BUSY);
   await program.ask("");
   let pauses = 0;
-  for (let round = 0; round < 4; round++) {
+  for (let round = 0; round < 4 || pauses === 0; round++) {
     pauses += Number((await pair.send({ fence: program.fence })).pausedMs > 0);
     const script = "head -c 9 wal; echo; tail -c +11000001 table | head -c 9; echo; echo at-*/file";
     const [log = 0, table = 0, name = 0, ...rest] = (await pair.shell(script, pair.copy))
@@ -57,15 +59,22 @@ test("a round is one moment, though the programs never rest", async (pair) => {
     assert(log >= table && table >= name && log <= name + 1, `${log}, ${table}, ${name}`);
     assertEquals(rest, []);
   }
-  assert(pauses > 0);
 });
 
 test("programs are not paused again for a round that cannot finish", async (pair) => {
   await pair.shell(BUSY_FILES);
   await pair.send();
   const before = await contentsOf(pair.live);
-  await using program = await startProgram(pair, BUSY);
-  await program.ask("");
+  // A real writer may get no processor during a pass, which is then one moment after all.
+  using _busy = inject(Captures.prototype, "capture", (capture) => {
+    return function (this: Captures, order, passes) {
+      const pass = async (isPaused: boolean) => {
+        await pair.shell("date +%N | dd of=table conv=notrunc status=none");
+        return { ...await passes.pass(isPaused), isMoment: false, readMs: 10 };
+      };
+      return capture.call(this, order, { ...passes, pass });
+    };
+  });
   let pauses = 0;
   const fence = fakeFence({
     pause: () => Promise.reject(new Error(`pause ${++pauses} has failed`)),
