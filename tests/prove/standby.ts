@@ -19,8 +19,8 @@
  * With `--wait`, the application has a web program whose responses wait for the standby, in place
  * of Redis, MariaDB and Git. Visitors upload files and commit rows, which it never syncs. Then:
  *
- * - no upload is lost that was acknowledged while the standby was in sync. One that is behind never
- *   takes over by itself, and the alert says what a command has lost;
+ * - no acknowledged upload is lost. A standby that is behind never takes over by itself, and the
+ *   alert says what is lost if a command promotes it;
  * - by default it runs a seeded sample of `standby/trials.ts`. The controls `without-wait` and
  *   `without-holder-sync` must lose uploads;
  * - `--only 'stall-*' --clusters 1` limits what visitors wait for a dead standby or a large upload.

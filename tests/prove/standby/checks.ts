@@ -13,7 +13,6 @@ import { Findings, type Write } from "./witness.ts";
 /** Returns what happened, or throws if a guarantee is broken. */
 export async function runChecked(lab: StandbyLab, scenario: Scenario): Promise<string> {
   const startedAt = Date.now();
-  lab.holderCutAt = 0;
   const roles = await lab.settled(0);
   if (lab.hasVisitors) await lab.untilUpload();
   await scenario(lab, roles);
@@ -49,9 +48,8 @@ export async function runChecked(lab: StandbyLab, scenario: Scenario): Promise<s
 }
 
 /**
- * Only an upload that was acknowledged while the standby was behind may be lost: in a failover that
- * has announced it, or like any unsynced file in its holder's power cut. Only a command may promote
- * such a standby.
+ * Only an upload that was acknowledged while the standby was behind may be lost, and only when a
+ * command promotes that standby, and announces the loss.
  */
 async function checkUploads(
   lab: StandbyLab,
@@ -62,9 +60,7 @@ async function checkUploads(
   const lossy = failovers.filter(({ wasInSync }) => !wasInSync);
   const commanded = lossy.filter(({ at }) => lab.wasAdoptedAt(at));
   const mayBeLost = ({ endedAt }: Visit): boolean =>
-    failovers.length > 0
-      ? commanded.some(({ lostSince }) => lostSince <= endedAt)
-      : endedAt < lab.holderCutAt && lab.observer.wasBehindAfter(endedAt);
+    commanded.some(({ lostSince }) => lostSince <= endedAt);
   const broken = lost.filter((visit) => !mayBeLost(visit));
   assert(
     broken.length === 0,
@@ -77,7 +73,7 @@ async function checkUploads(
     assertEquals(text.includes("no acknowledged write was lost"), lossy.length === 0, text);
   }
   assert(acknowledged > 0, "No upload was acknowledged");
-  return { "uploads acknowledged": acknowledged, "lost while behind": lost.length };
+  return { "uploads acknowledged": acknowledged, "lost by the command": lost.length };
 }
 
 function checkFilesKept(lab: StandbyLab, oldHolder: string): Promise<void> {

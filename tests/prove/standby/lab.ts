@@ -36,8 +36,6 @@ export class StandbyLab implements AsyncDisposable {
   readonly hosts: IsolatedHost[] = [];
   /** What else to print about the current scenario. */
   readonly remarks: string[] = [];
-  /** When the holder last lost power in the current scenario, in Unix milliseconds. */
-  holderCutAt = 0;
   /** Whether it prints its timeline. */
   isVerbose = false;
   /** Whether the application is an image with its own users. Set it before `create`. */
@@ -188,12 +186,10 @@ export class StandbyLab implements AsyncDisposable {
   async cutPower(...hosts: IsolatedHost[]): Promise<void> {
     const disks = hosts.map((host) => this.#disks.get(host) as LoopDisk);
     for (const host of hosts) freeze(host);
-    const hasHolder = hosts.some((host) => host === this.witness.lastWrite?.host);
     this.log(`power cut: ${hosts.map(({ name }) => name).join()}`);
     await Promise.all(disks.map((disk) => disk.cutPower()));
     await this.nodes.powerOff(...hosts);
     await Promise.all(disks.map((disk) => disk.mount()));
-    if (hasHolder) this.holderCutAt = Date.now();
   }
 
   /** Cuts a host off from another, by default from everything. */

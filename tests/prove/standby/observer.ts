@@ -25,8 +25,6 @@ export class Observer implements AsyncDisposable {
   askedAt = 0;
   /** Every failover that it has seen, by its time. */
   readonly failovers: Map<number, StandbyFailover> = new Map();
-  /** What each answer has said of `isInSync`. */
-  readonly #syncs: { askedAt: number; isInSync: boolean }[] = [];
   readonly #over = new AbortController();
   readonly #polling: Promise<void>;
 
@@ -45,11 +43,6 @@ export class Observer implements AsyncDisposable {
 
   get standby(): StandbyView | undefined {
     return this.volumes[0]?.standby;
-  }
-
-  /** Whether the standby was behind in the first view after that time. */
-  wasBehindAfter(at: number): boolean {
-    return this.#syncs.find(({ askedAt }) => askedAt >= at)?.isInSync === false;
   }
 
   /** The master's name. */
@@ -72,7 +65,6 @@ export class Observer implements AsyncDisposable {
         .then(({ volumes }) => volumes.filter(({ kind }) => kind !== "source"), () => []);
       this.askedAt = askedAt;
       const { failover, state, member, problem, pausedMs, isInSync } = this.standby ?? {};
-      if (isInSync !== undefined) this.#syncs.push({ askedAt, isInSync });
       if (failover) this.failovers.set(failover.at, failover);
       const volumes = this.volumes.map(({ copies, movingTo, moveFailure, problem }) =>
         [copies.map((it) => `${it.member.name} ${it.state}`), movingTo, moveFailure, problem].join()

@@ -119,7 +119,7 @@ function writer(): Pick<FileSystem, "create" | "syncDirectory" | "flush" | "inBu
       await directory.sync();
     },
     async flush(directory) {
-      if (await checked) await flushFileSystem(directory);
+      if (await mayDefer()) await flushFileSystem(directory);
     },
     inBulk: async () => await mayDefer() ? await FileThread.start() : undefined,
   };

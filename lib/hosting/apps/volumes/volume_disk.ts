@@ -434,6 +434,11 @@ export class VolumeDisk {
     );
   }
 
+  /** Makes all that an application has written to its volumes in the data directory durable. */
+  flush(app: string): Promise<void> {
+    return this.files.flush(`${this.#root}/${app}`);
+  }
+
   /** The number of the last round that this member began to send; 0 before the first. */
   async lastRoundSent(app: string): Promise<number> {
     const buffer = new Uint8Array(MARKER_BYTES);

@@ -108,6 +108,25 @@ Deno.test("a dead standby delays responses once, and is in sync after its return
   await world.syncs(1, 2, 30_000);
 });
 
+Deno.test("without the standby, a response waits for a later sync of the holder's disk", async () => {
+  using world = await inSync();
+  const { clock } = world.process(1);
+  const files = world.machines.fileSystem(1);
+  let flushes = 0;
+  files.flush = () => (flushes++, sleep(clock, 1_000));
+  await world.machines.pass(5_000);
+  assertEquals(flushes, 0);
+
+  world.process(2).silence();
+  const holds = await holdsDuring(world, 20_000);
+  assert(holds.slice(1).every((ms) => ms >= 1_000 && ms < 2 * HOLD_MS + 200), holds.join());
+  assert(flushes < holds.length, `${flushes} syncs for ${holds.length} responses`);
+
+  files.flush = () => Promise.reject(new Error("the disk has failed"));
+  await world.machines.pass(2_000);
+  assertEquals(new Set(await holdsDuring(world, 2_000)), new Set([Infinity]));
+});
+
 Deno.test("a standby that is behind needs a command, even if an old claim arrives", async () => {
   using world = await inSync();
   let claim = () => Promise.resolve(false);

@@ -87,8 +87,9 @@ export class MemberStandbys {
 
   /**
    * Resolves when a response that a worker of `app` has just sent may go to the client: the standby
-   * has every change made before the call, or the cluster's state says that it is behind. It stays
-   * pending while neither is known, as without a quorum. Without `wait`, it resolves at once.
+   * has every change made before the call, or the cluster's state says that it is behind and this
+   * member's disk has them. It stays pending while neither is known, as without a quorum. Without
+   * `wait`, it resolves at once.
    *
    * @throws {ClusterError} `NOT_READY` once the lease has ended, or the node stops.
    */

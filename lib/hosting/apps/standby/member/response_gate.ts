@@ -42,7 +42,7 @@ export class ResponseGate {
   readonly #rounds: OutgoingRounds;
   readonly #lease: HolderLease;
   readonly #reportSoon: () => void;
-  readonly #held = new Set<PromiseWithResolvers<void>>();
+  readonly #held = new Set<PromiseWithResolvers<boolean>>();
   #sync: HolderSync = beginSync(false, 0);
   /** The standby and the generation that `#sync` is about. */
   #standbyKey: string | undefined;
@@ -50,6 +50,9 @@ export class ResponseGate {
   #reported: Pick<HolderReport, "round" | "failure"> = {};
   /** The end times of the latest consecutive *stalls*: long waits for a large file. */
   #stalls: Millis[] = [];
+  /** The next sync of the holder's disk, while responses wait for its start, and the latest. */
+  #nextFlush: Promise<void> | undefined;
+  #lastFlush: Promise<unknown> = Promise.resolve();
   #slow: { readonly file: NonNullable<HolderReport["slowFile"]>; readonly at: Millis } | undefined;
 
   constructor(
@@ -66,24 +69,11 @@ export class ResponseGate {
 
   /** See `MemberStandbys.awaitStandby`. */
   async pass(): Promise<void> {
-    const { node: { ports: { clock } }, over } = this.#context;
-    if (over.aborted) throw this.#refusal();
+    if (this.#context.over.aborted) throw this.#refusal();
     this.#follow();
-    if (this.#sync.phase === "behind" || !this.#isUsed) return;
-    const startedAt = clock.now();
-    const response = Promise.withResolvers<void>();
-    const giveUp = () => this.#held.has(response) && this.#leave();
-    const limit = clock.setTimer(HOLD_MS, giveUp);
-    this.#held.add(response);
-    this.#rounds.catchUp().then(response.resolve, giveUp);
-    try {
-      await response.promise;
-    } finally {
-      limit.cancel();
-      this.#held.delete(response);
-      if (this.#noteWait(startedAt)) this.#countStall(startedAt);
-      else this.#stalls = [];
-    }
+    if (!this.#isUsed) return;
+    const isCopied = this.#sync.phase !== "behind" && await this.#awaitRound();
+    if (!isCopied) await this.#flush();
   }
 
   /** Returns its part of a report to the master. `status` is the part about the rounds. */
@@ -104,7 +94,7 @@ export class ResponseGate {
     };
     const granted = () => {
       this.#sync = afterGrant(this.#sync, sync);
-      if (this.#sync.phase === "behind") this.#held.forEach(({ resolve }) => resolve());
+      if (this.#sync.phase === "behind") this.#held.forEach(({ resolve }) => resolve(false));
     };
     return { fields, granted };
   }
@@ -121,6 +111,39 @@ export class ResponseGate {
       await nextEvent(clock, onAssigned, DEPLOY_TICK_MS, over);
     }
     refuse();
+  }
+
+  /** Resolves with `true` after a round, or with `false` once the standby is recorded as behind. */
+  async #awaitRound(): Promise<boolean> {
+    const { clock } = this.#context.node.ports;
+    const startedAt = clock.now();
+    const response = Promise.withResolvers<boolean>();
+    const giveUp = () => this.#held.has(response) && this.#leave();
+    const limit = clock.setTimer(HOLD_MS, giveUp);
+    this.#held.add(response);
+    this.#rounds.catchUp().then(() => response.resolve(true), giveUp);
+    try {
+      return await response.promise;
+    } finally {
+      limit.cancel();
+      this.#held.delete(response);
+      if (this.#noteWait(startedAt)) this.#countStall(startedAt);
+      else this.#stalls = [];
+    }
+  }
+
+  /**
+   * Without a round, the holder has the only copy of a write, which a power cut must not take. The
+   * feed of changes cannot name the files, since it runs only for a standby that answers.
+   */
+  #flush(): Promise<void> {
+    const { app, volumes: { disk } } = this.#context;
+    this.#nextFlush ??= this.#lastFlush.then(() => {
+      this.#nextFlush = undefined;
+      return disk.flush(app);
+    });
+    this.#lastFlush = this.#nextFlush.catch(() => {});
+    return this.#nextFlush;
   }
 
   /** Sends the rounds that lead from `behind` to `in-sync`. */
