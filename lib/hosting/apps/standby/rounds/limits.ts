@@ -23,8 +23,10 @@ export const CHECK_REST_FACTOR = 500;
 export const CHECKED_LOG_BYTES = 33_554_432;
 /** Milliseconds for which a round that cannot pause stays open, since its journal only grows. */
 export const OPEN_ROUND_MS = 600_000;
-/** Pieces of patches that the standby's program may be behind: enough to keep it busy. */
-export const PENDING_PIECES = 16;
+/** Bytes of patches that the standby's program takes at once: each call checks the free space. */
+export const TAKEN_BYTES = 524_288;
+/** Such pieces that the program may be behind: enough to keep it busy. */
+export const PENDING_PIECES = 4;
 /** Bytes of disk that a new file or directory may take besides its contents: one block. */
 export const ENTRY_BYTES = 4_096;
 /** Milliseconds between heartbeats, since a tool may work for long without any output. */

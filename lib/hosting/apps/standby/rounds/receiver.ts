@@ -3,9 +3,10 @@
  * journal into the complete round. Those of a first round, and of one that may destroy data, go to
  * a draft instead.
  */
+import { Buffer } from "node:buffer";
 import type { Channel, Commit, Request } from "./channel.ts";
 import { checkRoom, prepareDraft } from "./draft.ts";
-import { ENTRY_BYTES, PENDING_PIECES } from "./limits.ts";
+import { ENTRY_BYTES, PENDING_PIECES, TAKEN_BYTES } from "./limits.ts";
 import type { Writer } from "./program/mod.ts";
 import { ProgramProcess } from "./program_process.ts";
 import type { IncomingRound } from "./round.ts";
@@ -57,8 +58,7 @@ export class Receiver implements AsyncDisposable {
     try {
       await channel.send({});
       while (true) {
-        const request = await channel.receive<Request>((bytes) => this.#take(bytes));
-        await Promise.all(this.#pending.splice(0));
+        const request = await this.#receiveRequest();
         if (request.op === "hashes") await this.#sendHashes(request);
         else if (request.op === "commit") await this.#commit(request);
         else throw new Error("the standby does not know a request of the holder: upgrade it");
@@ -76,6 +76,19 @@ export class Receiver implements AsyncDisposable {
     await using _ = this.#writer;
     // If this fails, the next use of the store replays the journal.
     if (!this.#isApplying) await this.#closeJournal().catch(() => {});
+  }
+
+  /** Returns the next request, once the program has taken the patches before it. */
+  async #receiveRequest(): Promise<Request> {
+    const chunks: Uint8Array[] = [];
+    const take = () => this.#take(Buffer.concat(chunks.splice(0)));
+    const request = await this.#channel.receive<Request>(async (bytes) => {
+      chunks.push(bytes);
+      if (chunks.reduce((sum, { length }) => sum + length, 0) >= TAKEN_BYTES) await take();
+    });
+    if (chunks.length > 0) await take();
+    await Promise.all(this.#pending.splice(0));
+    return request;
   }
 
   async #take(bytes: Uint8Array): Promise<void> {

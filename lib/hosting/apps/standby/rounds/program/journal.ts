@@ -5,7 +5,7 @@
 import { crc32 } from "node:zlib";
 import { OpenFile, remove, withSource } from "./libc.ts";
 import { JOURNAL_BYTES, PIECE_BYTES } from "./limits.ts";
-import { encodeFrame, type Frame, frameSplitter, type Patch } from "./messages.ts";
+import { encodeHead, type Frame, frameSplitter, type Patch } from "./messages.ts";
 
 /** Their names start with a dot, so that sweeping the store leaves them alone. */
 const [CURRENT, PREVIOUS] = [".journal", ".journal-previous"];
@@ -55,7 +55,8 @@ export class Journal implements Disposable {
   /** Adds a piece of the stream of patches to the open record. */
   append(bytes: Uint8Array): void {
     this.#crc = crc32(bytes, this.#crc);
-    this.#write(encodeFrame({}, bytes));
+    this.#write(encodeHead({}, bytes.length));
+    this.#write(bytes);
   }
 
   /** Applies the open record. */
@@ -86,7 +87,7 @@ export class Journal implements Disposable {
   }
 
   #seal(round: unknown): Promise<void> {
-    this.#write(encodeFrame({ crc: this.#crc, round } satisfies Entry));
+    this.#write(encodeHead({ crc: this.#crc, round } satisfies Entry, 0));
     this.#crc = 0;
     return this.#file.sync();
   }

@@ -74,11 +74,15 @@ const HEAD_BYTES = 8;
 
 /** Encodes a frame: the lengths of the message's JSON and of the data, and then both. */
 export function encodeFrame(message: object, data: Uint8Array = new Uint8Array()): Uint8Array {
-  const json = Buffer.from(JSON.stringify(message));
-  const head = Buffer.allocUnsafe(HEAD_BYTES);
-  head.writeUInt32LE(json.length, 0);
-  head.writeUInt32LE(data.length, 4);
-  return Buffer.concat([head, json, data]);
+  return Buffer.concat([encodeHead(message, data.length), data]);
+}
+
+/** A frame without its data, for a writer that need not copy that. */
+export function encodeHead(message: object, dataBytes: number): Uint8Array {
+  const head = Buffer.from(" ".repeat(HEAD_BYTES) + JSON.stringify(message));
+  head.writeUInt32LE(head.length - HEAD_BYTES, 0);
+  head.writeUInt32LE(dataBytes, 4);
+  return head;
 }
 
 /** Returns a function that splits a stream into frames. They may share memory with its input. */
@@ -89,11 +93,12 @@ export function frameSplitter<Message>(): (bytes: Uint8Array) => Generator<Frame
     pieces.push(bytes);
     missing -= bytes.length;
     if (missing > 0) return;
-    let rest = Buffer.concat(pieces);
+    const { buffer, byteOffset, length } = bytes;
+    let rest = pieces.length > 1 ? Buffer.concat(pieces) : Buffer.from(buffer, byteOffset, length);
     while (true) {
       const dataAt = HEAD_BYTES + (rest.length < HEAD_BYTES ? 0 : rest.readUInt32LE(0));
       const end = dataAt + (rest.length < HEAD_BYTES ? 0 : rest.readUInt32LE(4));
-      pieces = [rest];
+      pieces = rest.length > 0 ? [rest] : [];
       missing = end - rest.length;
       if (missing > 0) return;
       const message = JSON.parse(rest.toString("utf8", HEAD_BYTES, dataAt));
