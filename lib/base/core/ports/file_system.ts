@@ -66,8 +66,11 @@ export interface FileSystem {
     contents: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
     options?: { readonly isDeferred?: boolean },
   ): Promise<void>;
-  /** Makes deferred files on a directory's file system durable, and on Linux all others too. */
-  flush(directory: string): Promise<void>;
+  /**
+   * Makes deferred files on a directory's file system durable. It may wait for others' too, and
+   * with `isWhole`, which needs Linux, it does.
+   */
+  flush(directory: string, options?: { readonly isWhole?: boolean }): Promise<void>;
   /**
    * Starts a faster way to work on hundreds of small files at once. It resolves to `undefined`
    * where there is none, or where no file can be deferred.

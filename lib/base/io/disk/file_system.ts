@@ -118,8 +118,8 @@ function writer(): Pick<FileSystem, "create" | "syncDirectory" | "flush" | "inBu
       using directory = await Deno.open(path);
       await directory.sync();
     },
-    async flush(directory) {
-      if (await mayDefer()) await flushFileSystem(directory);
+    async flush(directory, options) {
+      if (options?.isWhole || await checked) await flushFileSystem(directory);
     },
     inBulk: async () => await mayDefer() ? await FileThread.start() : undefined,
   };

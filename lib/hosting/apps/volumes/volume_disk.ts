@@ -436,7 +436,7 @@ export class VolumeDisk {
 
   /** Makes all that an application has written to its volumes in the data directory durable. */
   flush(app: string): Promise<void> {
-    return this.files.flush(`${this.#root}/${app}`);
+    return this.files.flush(`${this.#root}/${app}`, { isWhole: true });
   }
 
   /** The number of the last round that this member began to send; 0 before the first. */

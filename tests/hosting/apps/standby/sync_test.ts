@@ -119,7 +119,7 @@ Deno.test("without the standby, a response waits for a later sync of the holder'
 
   world.process(2).silence();
   const holds = await holdsDuring(world, 20_000);
-  assert(holds.slice(1).every((ms) => ms >= 1_000 && ms < 2 * HOLD_MS + 200), holds.join());
+  assert(holds.slice(1).every((ms) => ms >= 1_000 && ms < HOLD_MS + 300), holds.join());
   assert(flushes < holds.length, `${flushes} syncs for ${holds.length} responses`);
 
   files.flush = () => Promise.reject(new Error("the disk has failed"));

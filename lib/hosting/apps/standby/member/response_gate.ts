@@ -69,11 +69,16 @@ export class ResponseGate {
 
   /** See `MemberStandbys.awaitStandby`. */
   async pass(): Promise<void> {
-    if (this.#context.over.aborted) throw this.#refusal();
+    const { node: { ports: { clock } }, over } = this.#context;
+    if (over.aborted) throw this.#refusal();
     this.#follow();
     if (!this.#isUsed) return;
-    const isCopied = this.#sync.phase !== "behind" && await this.#awaitRound();
-    if (!isCopied) await this.#flush();
+    if (this.#sync.phase === "behind") return await this.#flush();
+    // A round may be late because the disk is slow, and the response should not wait for it twice.
+    let flushed: Promise<void> | undefined;
+    const late = clock.setTimer(SLOW_HOLD_MS, () => flushed = this.#flush());
+    const isCopied = await this.#awaitRound().finally(() => late.cancel());
+    if (!isCopied) await (flushed ?? this.#flush());
   }
 
   /** Returns its part of a report to the master. `status` is the part about the rounds. */
