@@ -1,5 +1,5 @@
 /** Changes at the worst moment of a round, changes without events, and unusual hosts. */
-import { assert, assertEquals, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertLess, assertRejects } from "@std/assert";
 import type { ProcessFence } from "../../../../../lib/base/core/mod.ts";
 import { Captures } from "../../../../../lib/hosting/apps/standby/rounds/capture.ts";
 import { RoundSender, RoundStore } from "../../../../../lib/hosting/apps/standby/rounds/mod.ts";
@@ -30,6 +30,23 @@ async function startProgram(pair: Pair, script: string) {
       fence[Symbol.dispose]();
     },
   };
+}
+
+/**
+ * Has each round end in a pause, and runs `change` before its other passes. A real writer may get
+ * no processor during a pass, which is then one moment after all.
+ */
+function neverAtRest(change?: () => Promise<unknown>): Disposable {
+  return inject(Captures.prototype, "capture", (capture) => {
+    return function (this: Captures, order, passes) {
+      const pass = async (isPaused: boolean) => {
+        if (isPaused) return await passes.pass(true);
+        await change?.();
+        return { ...await passes.pass(false), isMoment: false, readMs: 10 };
+      };
+      return capture.call(this, order, { ...passes, pass });
+    };
+  });
 }
 
 /** Keeps two large files and the name of a third in step, as a database does with its log. */
@@ -65,16 +82,7 @@ test("programs are not paused again for a round that cannot finish", async (pair
   await pair.shell(BUSY_FILES);
   await pair.send();
   const before = await contentsOf(pair.live);
-  // A real writer may get no processor during a pass, which is then one moment after all.
-  using _busy = inject(Captures.prototype, "capture", (capture) => {
-    return function (this: Captures, order, passes) {
-      const pass = async (isPaused: boolean) => {
-        await pair.shell("date +%N | dd of=table conv=notrunc status=none");
-        return { ...await passes.pass(isPaused), isMoment: false, readMs: 10 };
-      };
-      return capture.call(this, order, { ...passes, pass });
-    };
-  });
+  using _busy = neverAtRest(() => pair.shell("date +%N | dd of=table conv=notrunc status=none"));
   let pauses = 0;
   const fence = fakeFence({
     pause: () => Promise.reject(new Error(`pause ${++pauses} has failed`)),
@@ -200,28 +208,22 @@ test("a large file that only grows is not read in the pause, but its edits arriv
   for (const script of [":", ":", "echo edit | dd of=upload bs=1M seek=9 conv=notrunc", ":"]) {
     await send(script);
   }
-  const script = `import sys
-sys.stdin.readline()
-print("done")
-with open("upload", "ab", 0) as file:
-    while file.write(b"x"): pass`;
-  await using program = await startProgram(pair, script);
-  await program.ask("");
-  let readInPause = 0;
-  const read = async () => {
+  const readBytes = async () => {
     const io = await pair.shell(
       `cat $(pgrep -g ${pair.started.holder[0]!.pid} | sed 's|.*|/proc/&/io|')`,
     );
     return [...io.matchAll(/rchar: (\d+)/g)].reduce((sum, [, bytes]) => sum + Number(bytes), 0);
   };
-  const pause: ProcessFence["pause"] = async (limitMs) => {
-    const paused = await program.fence.pause(limitMs);
-    const before = await read();
-    return {
-      resume: () =>
-        read().then((after) => readInPause ||= after - before).then(() => paused.resume()),
-    };
+  let readInPause: number | undefined;
+  const pause = async () => {
+    await pair.shell("echo more >>upload");
+    const before = await readBytes();
+    return { resume: async () => (readInPause ??= await readBytes() - before, true) };
   };
+  // The passes before the pause find it as it was, as between two pieces of a slow upload.
+  await pair.shell(": >>upload");
+  using _busy = neverAtRest();
   await pair.send({ fence: fakeFence({ pause }) });
-  assert(readInPause < 10_000_000, `${readInPause} bytes`);
+  assertLess(readInPause ?? Infinity, 10_000_000);
+  await pair.assertCopy();
 });

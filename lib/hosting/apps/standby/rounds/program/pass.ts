@@ -154,7 +154,8 @@ export class Pass {
     let hasBegun = mark !== SUSPECT || known === undefined;
     if (hasBegun) await this.#begin(head, mark);
     if (first > 0) (mark === LOGGED ? unverified : assumed).add(path);
-    let isGrowing = old !== undefined && size > Math.max(old.size, REMEMBERED_FILE_BYTES);
+    let isGrowing = old !== undefined && size > REMEMBERED_FILE_BYTES &&
+      (size === old.size ? old.isGrowing : size > old.size);
     for await (const [index, bytes] of hasher.differences(file, size, blocks, first)) {
       isGrowing &&= (index + 1) * BLOCK_BYTES > (old?.size ?? 0);
       if (!hasBegun) await this.#begin(head);
