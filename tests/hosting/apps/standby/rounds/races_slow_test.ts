@@ -227,3 +227,19 @@ test("a large file that only grows is not read in the pause, but its edits arriv
   assertLess(readInPause ?? Infinity, 10_000_000);
   await pair.assertCopy();
 });
+
+test("an upload that gets its final name during a round costs no second pause", async (pair) => {
+  await pair.shell("mkdir parts; head -c 9000000 /dev/zero | tee parts/one >two");
+  const grow = () => pair.shell("echo more | tee -a parts/one >>two");
+  for (let round = 0; round < 2; round++) await grow().then(() => pair.send());
+  await grow();
+  let pauses = 0;
+  const pause = async () => {
+    if (++pauses === 1) await pair.shell("mv parts whole; mv two done");
+    return { resume: () => Promise.resolve(true) };
+  };
+  using _busy = neverAtRest();
+  await pair.send({ fence: fakeFence({ pause }) });
+  assertEquals(pauses, 1);
+  await pair.assertCopy();
+});

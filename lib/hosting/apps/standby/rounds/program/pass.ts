@@ -56,7 +56,11 @@ export class Pass {
 
   /** Sends the marked paths, and those `suspects` whose contents differ. */
   async run(marks: Marks, suspects: Iterable<string>): Promise<void> {
-    const { sent, feed } = this.#context;
+    const { sent, feed, assumed } = this.#context;
+    // This pass reads those again, or finds them gone, like an upload that has got its final name.
+    for (const path of assumed) {
+      if (marks.get(path) === CHANGED || isCovered(marks, path)) assumed.delete(path);
+    }
     if (marks.values().some((mark) => mark === REPLACED)) {
       sent.deleteIf((path) => isCovered(marks, path));
     }
