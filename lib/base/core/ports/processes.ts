@@ -111,9 +111,7 @@ export interface VolumeWriters {
   mappedInodes(): Promise<ReadonlySet<string>>;
 }
 
-/**
- * Among `mappedInodes` if a process uses Linux's asynchronous I/O, of which inotify says nothing.
- */
+/** Among `mappedInodes` if a process may write by asynchronous I/O, which inotify does not see. */
 export const ASYNC_IO = "aio";
 
 /** The application whose volumes a process can write, if any. */

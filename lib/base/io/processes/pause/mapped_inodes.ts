@@ -53,11 +53,14 @@ export async function readMaps(
   });
   if (files.length === 0) return new Set();
   const text = await shell.run(
-    `grep -ahoE '${SHARED_WRITABLE}' ${files.join(" ")} 2>&1; [ $? -le 2 ] || echo grep: killed`,
+    `grep -aHoE '${SHARED_WRITABLE}' ${files.join(" ")} 2>&1; [ $? -le 2 ] || echo grep: killed`,
   );
   const lines = text.split("\n").filter((line) => line !== "");
   const failure = lines.find((line) => !/ \d+$|aio. $|: No such (file|process)/.test(line));
-  const rings = text.includes("/[aio]") ? [ASYNC_IO] : [];
+  const withRing = new Set(text.match(/(?<=^\/proc\/)\d+(?=.*aio. $)/gm));
+  // nginx opens a ring at its start, whatever its configuration, and never writes through it.
+  const writesAsync = processes.some(({ pid, name }) => withRing.has(`${pid}`) && name !== "nginx");
+  const rings = writesAsync ? [ASYNC_IO] : [];
   if (failure === undefined) return new Set([...text.match(/(?<= )\d+$/gm) ?? [], ...rings]);
   const [, pid] = /\/proc\/(\d+)\/.*Permission denied/.exec(failure) ?? [];
   if (pid !== undefined) throw unreadable(Number(pid));

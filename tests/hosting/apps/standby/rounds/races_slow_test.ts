@@ -1,6 +1,6 @@
 /** Changes at the worst moment of a round, changes without events, and unusual hosts. */
 import { assert, assertEquals, assertLess, assertRejects } from "@std/assert";
-import type { ProcessFence } from "../../../../../lib/base/core/mod.ts";
+import { ASYNC_IO, type ProcessFence } from "../../../../../lib/base/core/mod.ts";
 import { Captures } from "../../../../../lib/hosting/apps/standby/rounds/capture.ts";
 import { RoundSender, RoundStore } from "../../../../../lib/hosting/apps/standby/rounds/mod.ts";
 import { inject } from "../../deploy_world.ts";
@@ -141,6 +141,18 @@ for (const hasFence of [true, false]) {
     assertEquals(await copied(), ["3", "3"]);
   });
 }
+
+test("the ring of asynchronous I/O that nginx always opens does not count", async (pair) => {
+  await pair.shell("echo 0 | tee mapped >queued");
+  for (const name of ["mariadbd", "nginx"]) {
+    const rename = `with open("/proc/self/comm", "w") as comm: comm.write("${name}")`;
+    await using program = await startProgram(pair, `${rename}\n${SILENT}`);
+    await program.ask("1");
+    const found = await program.fence.mappedInodes();
+    assert(found.has(String(Deno.statSync(`${pair.live}/files/mapped`).ino)));
+    assertEquals(found.has(ASYNC_IO), name !== "nginx");
+  }
+});
 
 test("directories may be renamed before they are watched, and swap while they are sent", async (pair) => {
   await pair.shell(
