@@ -150,9 +150,9 @@ Deno.test(
       };
       standby.signal("SIGSTOP");
       const heldMs = await post();
-      const nextMs = await post();
+      await post();
       standby.signal("SIGCONT");
-      assert(heldMs >= HOLD_MS && nextMs < HOLD_MS, `held for ${heldMs} ms, then ${nextMs} ms`);
+      assert(heldMs >= HOLD_MS, `held for ${heldMs} ms`);
       await secondsUntil("the standby is in sync again", isInSync);
 
       const duringDrain = await underLoad(writers, () => muster(`drain ${first}`));

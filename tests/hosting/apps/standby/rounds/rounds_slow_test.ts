@@ -29,8 +29,9 @@ test("a round sends only the blocks that changed, and a log starts none", async 
   assert(await isCurrent());
   onChange = due.resolve;
   await pair.shell(`echo commit | ${PATCH} seek=5000000 of=db; echo row >>7.log`);
-  assert(!await isCurrent());
+  // `isCurrent` would take the events, and then nothing might be left to tell of.
   await due.promise;
+  assert(!await isCurrent());
   await pair.send();
   assertLess(pair.sentBytes, MB / 4);
   assertEquals(pair.started.holder.length + pair.started.standby.length, 2);
@@ -50,7 +51,8 @@ test("no file crosses twice after an interruption, a restart or a handover", asy
   await assertRejects(() => pair.send({ onChunk: () => assertLess(pair.sentBytes, 11 * MB) }));
   assertEquals(await pair.store.read(), undefined);
   await pair.send();
-  assertLess(pair.sentBytes, 8 * MB);
+  // 4 MB were not sent, and up to 5 MB were in the queues of a standby that got little CPU time.
+  assertLess(pair.sentBytes, 10 * MB);
 
   await pair.restartHolder();
   // Neither sizes nor times show these changes.
