@@ -215,12 +215,10 @@ export class RoundSender {
     });
     // A move's source may be read-only. After a handover, these files are the standby's copy.
     const needsSync = fence !== undefined && round.hasChanges;
+    await Promise.all([reader.call("flush"), needsSync && reader.call("sync"), order.verify()]);
+    connection.channel.signal.throwIfAborted();
     const { capturedAt } = round;
-    const committed = Promise.all([reader.call("flush"), order.verify()]).then(() => {
-      connection.channel.signal.throwIfAborted();
-      return copy.commit({ op: "commit", number, sender: this.#id, capturedAt, followsCrash });
-    });
-    await Promise.all([committed, needsSync && reader.call("sync")]);
+    await copy.commit({ op: "commit", number, sender: this.#id, capturedAt, followsCrash });
     this.#base = { number, sender: this.#id };
     connection.giveUpAt = undefined;
     reader.call("end", true).catch(() => {});
