@@ -1,6 +1,8 @@
 // Rounds that would harm the standby's copy.
 import { Buffer } from "node:buffer";
 import { assertEquals, assertRejects } from "@std/assert";
+import { Captures } from "../../../../../lib/hosting/apps/standby/rounds/capture.ts";
+import { inject } from "../../deploy_world.ts";
 import { breakAtCommit, contentsOf, type Pair, pairTest as test } from "./pair.ts";
 
 const MANY = "mkdir many; seq 40 | split -l 1 - many/";
@@ -45,6 +47,24 @@ test("the round before is kept if a volume is emptied, and not if it only change
   assertEquals(pair.kept, ["files emptied", "files emptied"]);
   assertEquals(await contentsOf(`${pair.directory}/kept-0`), before);
   assertEquals(Deno.readTextFileSync(`${pair.directory}/kept-1/db`), "1\n");
+});
+
+test("a journal that several passes delete does not make its volume look emptied", async (pair) => {
+  await pair.shell("echo 1 | tee db >db-journal");
+  await pair.send();
+  const tree = pair.copy;
+  using _busy = inject(Captures.prototype, "capture", (capture) => {
+    return async function (this: Captures, order, passes) {
+      await pair.shell("rm db-journal");
+      await passes.pass(false);
+      await pair.shell("echo 2 >db-journal; rm db-journal");
+      return await capture.call(this, order, passes);
+    };
+  });
+  await pair.send();
+  await pair.assertCopy();
+  // A draft would be a new tree, and cost as much as the volumes have files.
+  assertEquals(pair.copy, tree);
 });
 
 test("the standby commits nothing that the holder's disk has not synced", async (pair) => {

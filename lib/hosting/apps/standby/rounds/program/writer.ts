@@ -14,7 +14,7 @@ export class Writer {
   readonly #apply: Apply = (patch) => this.#tree.apply(patch);
   #tree: Tree;
   #journal: Journal | undefined;
-  /** How many files with contents the open record deletes or empties in each volume, at most. */
+  /** The files with contents at or below each path that the open record deletes or empties. */
   readonly #lost = new Map<string, number>();
   /** How many entries it creates, at most. */
   #created = 0;
@@ -58,7 +58,8 @@ export class Writer {
 
   /** Commits the open record. Returns `false` instead if it may empty a volume. */
   async commit(round: unknown): Promise<boolean> {
-    for (const [volume, lost] of this.#lost) {
+    for (const [volume, paths] of Map.groupBy(this.#lost, ([path]) => volumeOf(path))) {
+      const lost = paths.reduce((sum, [, files]) => sum + files, 0);
       const enough = lost < EMPTIED_FILES ? lost + 1 : 2 * lost;
       if (lost > 0 && this.#tree.countFiles(volume, enough) < enough) return false;
     }
@@ -83,7 +84,7 @@ export class Writer {
     const { op, path } = patch;
     if (op === "attributes" && !this.#tree.has(path)) this.#created++;
     if (op !== "remove" && op !== "link" && (op !== "file" || patch.size > 0)) return;
-    const volume = volumeOf(path);
-    this.#lost.set(volume, (this.#lost.get(volume) ?? 0) + this.#tree.countFiles(path));
+    const files = this.#tree.countFiles(path);
+    if (files > 0) this.#lost.set(path, files);
   }
 }
