@@ -142,6 +142,7 @@ async function attempt(name: string): Promise<Result> {
       lab.hasImageUsers = Boolean(flags["users"]);
       if (flags["wait"]) lab.wait = !control?.isAsynchronous;
       if (name in STALLS) lab.pauseMs = undefined;
+      lab.hasOneRealDisk = name in STALLS;
       lab.random = random;
       await lab.create();
     }

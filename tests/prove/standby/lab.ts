@@ -44,6 +44,8 @@ export class StandbyLab implements AsyncDisposable {
   wait: boolean | undefined;
   /** The application's `pauseMs`, unless it has the default. Set it before `create`. */
   pauseMs: number | undefined = PAUSE_MS;
+  /** Keeps all disks but the first holder's in memory, since real hosts do not share its device. */
+  hasOneRealDisk = false;
   /** For a scenario's own choices. */
   random: Random = new SeededRandom(1);
   observer!: Observer;
@@ -79,7 +81,9 @@ export class StandbyLab implements AsyncDisposable {
     // A standby has a large upload twice: in its journal, and among its files.
     const diskSize = this.hasVisitors ? "8G" : "4G";
     for (const [index, address] of MEMBER_HOSTS.entries()) {
-      const disk = await LoopDisk.create(`${this.#directory}/n${index}`, diskSize);
+      const isInMemory = this.hasOneRealDisk && index > 0;
+      const image = isInMemory ? `/dev/shm/muster-${crypto.randomUUID()}.img` : undefined;
+      const disk = await LoopDisk.create(`${this.#directory}/n${index}`, diskSize, image);
       this.#cleanup.defer(() => disk.remove());
       const host = this.#newHost(`n${index}`, address);
       this.#disks.set(host, disk);

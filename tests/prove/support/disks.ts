@@ -14,14 +14,14 @@ export class LoopDisk {
   /** The number of images that it has had. */
   #boots = 0;
 
-  private constructor(path: string) {
+  private constructor(path: string, image: string) {
     this.path = path;
-    this.#image = `${path}.img`;
+    this.#image = image;
   }
 
   /** Creates an empty disk, and mounts it at `path`. `size` is as for `truncate`. */
-  static async create(path: string, size = "4G"): Promise<LoopDisk> {
-    const disk = new LoopDisk(path);
+  static async create(path: string, size = "4G", image = `${path}.img`): Promise<LoopDisk> {
+    const disk = new LoopDisk(path, image);
     await disk.#run(`mkdir -p "$0"; truncate -s ${size} "$1"; mkfs.ext4 -q -m 0 "$1"`);
     await disk.#attach();
     return disk;
