@@ -69,6 +69,8 @@ export const HOP_GRACE_MS = 1_000;
  * Milliseconds that a response waits for a standby. Only a stalled node takes so long to decide.
  */
 export const STANDBY_WAIT_MS = 30_000;
+/** Bytes of a request's body that pass while a response waits: a slow disk syncs them in 20 ms. */
+export const PACED_BODY_BYTES = 2_097_152;
 /** Bytes of a response that waits for a standby, beyond which its worker is paused: one read. */
 export const HELD_BODY_BYTES = 65_536;
 /** Bytes of a forwarded request's head: the first proxy adds headers, and repeats the host. */

@@ -7,7 +7,11 @@ import * as net from "node:net";
 import { gunzipSync } from "node:zlib";
 import { deferDestroy } from "../../../lib/base/io/etcd/connection.ts";
 import { portRoute } from "../../../lib/hosting/routes/mod.ts";
-import { HOP_GRACE_MS, STANDBY_WAIT_MS } from "../../../lib/hosting/web/limits.ts";
+import {
+  HOP_GRACE_MS,
+  PACED_BODY_BYTES,
+  STANDBY_WAIT_MS,
+} from "../../../lib/hosting/web/limits.ts";
 import type { HttpOptions } from "../../../lib/hosting/web/mod.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePort } from "../../support/free_ports.ts";
@@ -253,6 +257,28 @@ test("an early response waits while the rest of its upload is discarded", async 
   assertEquals(await site.seenBy(client), "");
   await site.node.answer();
   await client.until("stored");
+});
+
+test("a large upload advances by one step for each query that responses wait for", async () => {
+  await using site = await startSite();
+  const body = Buffer.alloc(3 * PACED_BODY_BYTES, ".");
+  using uploader = new RawClient(site.port, head("PUT /", `Content-Length: ${body.length + 1}`));
+  uploader.write(".");
+  const upload = await site.worker.respond("");
+  using first = new RawClient(site.port, POST);
+  await site.worker.respond(WHOLE);
+  await site.node.asked();
+  using _second = new RawClient(site.port, POST);
+  await site.worker.respond(WHOLE);
+  await site.node.asked(2);
+  uploader.socket.write(body);
+  for (const steps of [1, 2]) {
+    await eventually("a step arrives", () => upload.bytesRead >= steps * PACED_BODY_BYTES);
+    for (let trip = 0; trip < 20; trip++) await site.seenBy(first);
+    assert(upload.bytesRead < (steps + 0.5) * PACED_BODY_BYTES, `${upload.bytesRead} bytes`);
+    await site.node.answer();
+  }
+  await eventually("the rest arrives", () => upload.bytesRead > body.length);
 });
 
 test("a held response slows its worker down, and then arrives whole", async () => {

@@ -86,11 +86,11 @@ export class Attempt {
   }
 
   /** Makes the upload of the request's body. */
-  beginBody(maxBytes: number | undefined): void {
+  beginBody(maxBytes: number | undefined, onStep: (upload: Upload) => void): void {
     const worker = this.#worker as WorkerConnection;
     this.wasSent = true;
     if (this.#request.headers["expect"] !== undefined) worker.flushHead();
-    const bounds = { declaredBytes: this.#head.bodyBytes, maxBytes };
+    const bounds = { declaredBytes: this.#head.bodyBytes, maxBytes, onStep };
     this.upload = new Upload(this.#request.body, worker, bounds);
   }
 

@@ -42,7 +42,7 @@ import { ResponseWriter } from "./response_writer.ts";
 import type { StandbyWaits } from "./standby_waits.ts";
 import { awaitsRoute } from "./starting_sites.ts";
 import type { StaticSite } from "./static_site.ts";
-import { MALFORMED_BODY } from "./upload.ts";
+import { MALFORMED_BODY, type Upload } from "./upload.ts";
 import { Upstream } from "./upstream.ts";
 import type { WaitingUpload, WaitingUploads } from "./waiting_uploads.ts";
 import { type Applicant, readinessOf, WorkerChoice } from "./worker_choice.ts";
@@ -234,7 +234,7 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
 
   #sendBody(attempt: Attempt): void {
     if (this.#client.hop) this.#writer.askMemberForBody();
-    attempt.beginBody(this.#choice.route?.options.maxBodyBytes);
+    attempt.beginBody(this.#choice.route?.options.maxBodyBytes, (upload) => this.#pace(upload));
     this.#passBody();
   }
 
@@ -393,6 +393,16 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
     const app = this.#choice.route?.owner;
     const mustWait = !SAFE_METHODS.has(this.request.method) && this.#context.standbys.has(app);
     return mustWait ? app : undefined;
+  }
+
+  /** Held responses wait for all that is written meanwhile, so a large upload waits for them. */
+  #pace(upload: Upload): void {
+    const held = this.#context.standbys.pending(this.#waitingApp);
+    upload.isYielding = held !== undefined;
+    held?.then(() => {
+      upload.isYielding = false;
+      this.onWorkerDrained();
+    });
   }
 
   #holdFor(attempt: Attempt, incoming: ResponseHead): ResponseHold | undefined {

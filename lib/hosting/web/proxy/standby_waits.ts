@@ -6,6 +6,7 @@ import type { StandbyQuery } from "../messages.ts";
 export type AskNode = (query: StandbyQuery) => void;
 
 interface Wait extends PromiseWithResolvers<boolean> {
+  readonly app: string;
   readonly since: number;
 }
 
@@ -36,10 +37,15 @@ export class StandbyWaits {
     let wait = this.#unsent.get(app);
     if (wait === undefined) {
       if (this.#unsent.size === 0) setImmediate(() => this.#sendAll());
-      wait = { ...Promise.withResolvers<boolean>(), since: performance.now() };
+      wait = { ...Promise.withResolvers<boolean>(), app, since: performance.now() };
       this.#unsent.set(app, wait);
     }
     return wait.promise;
+  }
+
+  /** The oldest query about an application that the node has not answered yet. */
+  pending(app: string | undefined): Promise<boolean> | undefined {
+    return this.#sent.values().find((wait) => wait.app === app)?.promise;
   }
 
   settle(id: number, isConfirmed: boolean): void {

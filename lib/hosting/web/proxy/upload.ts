@@ -1,3 +1,4 @@
+import { PACED_BODY_BYTES } from "../limits.ts";
 import type { BodyBuffer } from "./body_buffer.ts";
 import type { WorkerConnection } from "./message_types.ts";
 import type { OwnAnswer } from "./own_answers.ts";
@@ -10,6 +11,8 @@ export const MALFORMED_BODY: OwnAnswer = { status: 400, reason: "The request bod
 export interface BodyBounds {
   readonly declaredBytes?: number | undefined;
   readonly maxBytes?: number | undefined;
+  /** Called after every `PACED_BODY_BYTES`, and may set `isYielding`. */
+  readonly onStep?: (upload: Upload) => void;
 }
 
 /** Passes a request's body to a worker, as fast as the worker reads it. */
@@ -18,6 +21,8 @@ export class Upload {
   bytes = 0;
   /** Whether it waits for the worker. */
   isBlocked = false;
+  /** While set, it stays blocked even if the worker has room. */
+  isYielding = false;
   readonly #body: BodyBuffer;
   readonly #worker: WorkerConnection;
   readonly #bounds: BodyBounds;
@@ -30,15 +35,17 @@ export class Upload {
 
   /** Passes on what has arrived. Returns the answer to give if the body breaks its bounds. */
   advance(): OwnAnswer | undefined {
+    this.isBlocked ||= this.isYielding;
     if (this.isBlocked) return undefined;
-    const { declaredBytes, maxBytes = Infinity } = this.#bounds;
+    const { declaredBytes, maxBytes = Infinity, onStep } = this.#bounds;
     const body = this.#body;
     for (let piece = body.takePiece(); piece !== undefined; piece = body.takePiece()) {
       this.bytes += piece.length;
       // The parsers check the length too. A worker would read any excess as another request.
       if (this.bytes > (declaredBytes ?? Infinity)) return MALFORMED_BODY;
       if (this.bytes > maxBytes) return TOO_LARGE;
-      const hasRoom = this.#worker.write(piece);
+      if (this.bytes % PACED_BODY_BYTES < piece.length) onStep?.(this);
+      const hasRoom = this.#worker.write(piece) && !this.isYielding;
       this.isBlocked = !hasRoom && (body.length > 0 || !body.isComplete);
       if (this.isBlocked) return undefined;
     }

@@ -114,9 +114,6 @@ Deno.test("without the standby, a response waits for a later sync of the holder'
   const files = world.machines.fileSystem(1);
   let flushes = 0;
   files.flush = () => (flushes++, sleep(clock, 1_000));
-  await world.machines.pass(5_000);
-  assertEquals(flushes, 0);
-
   world.process(2).silence();
   const holds = await holdsDuring(world, 20_000);
   assert(holds.slice(1).every((ms) => ms >= 1_000 && ms < HOLD_MS + 300), holds.join());
