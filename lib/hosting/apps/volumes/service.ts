@@ -74,6 +74,8 @@ export class VolumeService {
   /** By directory. */
   readonly #sizes = new Map<string, Size>();
   readonly #counts = new Semaphore(1);
+  /** The latest adoption of each `source`, until it has written its marker. */
+  readonly #adoptions = new Map<string, Promise<void>>();
 
   /** Does nothing until it is asked. */
   constructor(
@@ -97,6 +99,7 @@ export class VolumeService {
       signal.throwIfAborted();
       return await this.#track(this.#perform(request, call, signal)) ?? null;
     } catch (cause) {
+      if (cause instanceof ClusterError && cause.code === "COMPARE_FAILED") throw cause;
       const what = "name" in request
         ? `${request.op === "plan-conversion" ? "convert" : request.op} the volume ${request.name}`
         : "list its volumes";
@@ -181,9 +184,9 @@ export class VolumeService {
     const refusal = disk.claim(request, found);
     if (refusal !== undefined) throw new Error(refusal);
     await disk.admit(found.marker ?? request.marker);
-    const mark = () => disk.mark(request, request.marker);
+    const mark = () => this.#markAdopted(request);
     // Programs can make that slow in a source, and the starts of others wait for `changes`.
-    await (request.source === undefined ? changes.run(mark) : mark());
+    await (request.source === undefined ? changes.run(mark) : this.#inTurn(request.source, mark));
     if (request.source === undefined && !await disk.isEmpty(request).catch(() => false)) {
       await disk.endSetup(request);
     }
@@ -198,6 +201,29 @@ export class VolumeService {
       )}`;
     this.#node.events.emit({ event: "warning", code: "NOT_PERMITTED", message });
     return message;
+  }
+
+  /**
+   * A deploy chooses a new id, with the epoch 0, if it has seen no marker. Its own repeated request,
+   * or another application with that `source`, may have recorded one since. The master then plans
+   * again.
+   */
+  async #markAdopted(request: Marked): Promise<void> {
+    const { disk } = this.#volumes;
+    const { id, epoch } = request.marker;
+    const { marker } = await disk.find(request) ?? {};
+    if (epoch === 0 && marker !== undefined && marker.id !== id) {
+      throw new ClusterError("COMPARE_FAILED", `The volume ${request.name} has just got a marker`);
+    }
+    await disk.mark(request, request.marker);
+  }
+
+  #inTurn(source: string, mark: () => Promise<void>): Promise<void> {
+    const marked = this.#adoptions.get(source)?.then(mark, mark) ?? mark();
+    this.#adoptions.set(source, marked);
+    return marked.finally(() => {
+      if (this.#adoptions.get(source) === marked) this.#adoptions.delete(source);
+    });
   }
 
   async #list(
