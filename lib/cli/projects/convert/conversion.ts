@@ -27,6 +27,8 @@ export interface ConvertOptions {
   readonly programsWithData?: Readonly<Record<string, string>>;
   /** The applications that have volumes but no live release, as after a failed first deploy. */
   readonly undeployed?: readonly string[];
+  /** The former applications whose restored volumes belong to no project until a deploy. */
+  readonly restoredApps?: readonly string[] | undefined;
   /** The members that can get a new application, as far as they are known. */
   readonly hosts?: readonly ProjectHost[] | undefined;
   /** The cluster's version, if it is known. */

@@ -6,6 +6,7 @@ import { defaultVolumesOf } from "../../../hosting/apps/config/mod.ts";
 import { type ComposeService, objectOf, reporter } from "../model/mod.ts";
 import type { ComposeProject } from "../read/mod.ts";
 import type { Conversion, ConvertOptions } from "./conversion.ts";
+import { hasDataInServer } from "./servers.ts";
 import { fieldOf } from "./values.ts";
 
 /** Gives each application the best protection that it can have, unless a service has chosen. */
@@ -22,7 +23,8 @@ export function withFailover(
     if (own.some((service) => hasChosen(service) || !mayRunOnVoter(service, options))) continue;
     const live = fieldOf(options.liveFiles ?? {}, app);
     // Once a server has the data, an edit that it cannot take must be refused.
-    const isMoved = !live && fieldOf(options.programsWithData ?? {}, app) !== undefined;
+    const isRedirected = !live && fieldOf(options.programsWithData ?? {}, app) !== undefined;
+    const isMoved = isRedirected || hasDataInServer(app, options);
     if (!isMoved && defaultVolumesOf(file).length === 0) continue;
     const database = services.find(({ application, isPostgres, volumes }) =>
       application === app &&

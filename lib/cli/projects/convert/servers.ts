@@ -4,7 +4,7 @@
  */
 import { describeRefusal, readService } from "../../commands/postgres/mod.ts";
 import { objectOf, optionLine, type Report, reporter, stringOf } from "../model/mod.ts";
-import type { ConvertedServer } from "./conversion.ts";
+import type { ConvertedServer, ConvertOptions } from "./conversion.ts";
 import { dataStoreNamed, POSTGRES } from "./data_stores.ts";
 import type { Draft } from "./drafts.ts";
 import type { Group } from "./groups.ts";
@@ -41,6 +41,13 @@ const SETUP_VARIABLES = [
 /** The name of the server for the service that would be the application `app`. */
 export function serverNameOf(app: string): string {
   return safeName(`pg-${app}`);
+}
+
+/** Whether an application does not run, and its server has data already, as after a restore. */
+export function hasDataInServer(app: string, options: ConvertOptions): boolean {
+  const { liveFiles = {}, existingVolumes, restoredApps = [] } = options;
+  const withVolumes = [...restoredApps, ...existingVolumes.map(({ application }) => application)];
+  return !fieldOf(liveFiles, app) && withVolumes.includes(serverNameOf(app));
 }
 
 /** The server for a group's replicated service, if it has one. It refuses what cannot work. */
@@ -80,6 +87,10 @@ export function serverOf(group: Group, stack: Stack): ConvertedServer | undefine
   const extensions = [
     ...new Set([...known?.extensions ?? [], ...service.options.extensions ?? []]),
   ];
+  // The server runs no script once its setup is done, so a refusal would only lock its data in.
+  const skipped = `${server} has data already, so scripts that it cannot run are skipped`;
+  const noteSkipped: Report = (_kind, setting) => report("note", setting, skipped);
+  const reportScript = hasDataInServer(group.name, stack) ? noteSkipped : report;
   return {
     service: {
       ...read,
@@ -94,7 +105,7 @@ export function serverOf(group: Group, stack: Stack): ConvertedServer | undefine
     movableExtensions: [...extensions, ...known?.extras ?? []],
     imageMajor: parseInt(service.config?.env["PG_MAJOR"] ?? "") || undefined,
     // As in Docker, they do not run if there is data.
-    scripts: hasData ? [] : initScriptsOf(draft, variables, report),
+    scripts: hasData ? [] : initScriptsOf(draft, variables, reportScript),
   };
 }
 

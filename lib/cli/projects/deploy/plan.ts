@@ -126,6 +126,7 @@ export function convertOrRefuse(
     existingVolumes,
     liveFiles,
     programsWithData: programsWithData(view?.apps ?? []),
+    restoredApps: view?.restoredApps,
     running,
     canStoreSecrets,
     ...choiceOptionsOf(target),

@@ -146,6 +146,8 @@ export interface ProjectView {
   readonly formerApps?: readonly string[];
   /** The `change` of those among them that have one, by name. */
   readonly formerChanges?: Readonly<Record<string, ProjectChange>>;
+  /** Its former applications that have volumes again, as after a purge and a restore. */
+  readonly restoredApps?: readonly string[];
   /** The members that accept deploys, up or not. */
   readonly hosts: readonly ProjectHost[];
   /** It decides which fields a release may have. Absent from older masters. */

@@ -3,8 +3,10 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { ClusterError } from "../../../../lib/base/core/mod.ts";
 import type { Deployment } from "../../../../lib/cli/projects/deploy/deployment.ts";
 import { convertOrRefuse, planProject } from "../../../../lib/cli/projects/deploy/plan.ts";
+import { projectView } from "../../../../lib/hosting/apps/master/requests/projects.ts";
+import { newRecord } from "../../../../lib/hosting/apps/master/starts.ts";
 import type { ProjectView } from "../../../../lib/hosting/apps/protocol/mod.ts";
-import { convert, type Example, projectOf, volume } from "../convert/examples.ts";
+import { bind, convert, type Example, projectOf, volume } from "../convert/examples.ts";
 
 const SEEDED: Example = {
   services: { seeder: { command: ["share"], depends_on: { tracker: {} } }, tracker: {} },
@@ -86,4 +88,27 @@ Deno.test("the plan refuses --prune to a token that could not undeploy", async (
   const view = { ...EMPTY, apps: [{ name: "pg-shop-db", isDeployed: true, volumes: [] }] };
   const plan = () => planProject(deployment, view, undefined as never);
   await assertRejects(plan, ClusterError, "Only an admin can undeploy pg-shop-db");
+});
+
+Deno.test("after a purge and a restore, a database with a shell script gets its server's data", async () => {
+  const db = {
+    image: "postgres:17",
+    environment: { POSTGRES_PASSWORD: "x" },
+    volumes: [
+      volume("rows", "/var/lib/postgresql/data"),
+      bind("init.sh", "/docker-entrypoint-initdb.d/init.sh"),
+    ],
+  };
+  const paths = { "init.sh": { kind: "file", text: "createuser editor" } } as const;
+  // A restored volume has no path until the server's deploy, which may stop before the redirect.
+  for (const path of ["", "data"]) {
+    const volumes = { data: { kind: "single", path, id: "restored", epoch: 2 } } as const;
+    const server = { ...newRecord("pg-shop-db"), project: "shop", volumes };
+    const view = await projectView("shop", new Map([[server.name, server]]), undefined, []);
+    for (const options of [{ failover: true }, { db: { replicated: true } }]) {
+      const project = projectOf({ services: { db }, paths, options });
+      const { services } = convertOrRefuse(project, { view, approve: [] });
+      assertEquals(services[0]?.server, "pg-shop-db");
+    }
+  }
 });

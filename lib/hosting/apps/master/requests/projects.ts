@@ -47,8 +47,12 @@ export async function projectView(
     const { change } = projectApp(apps.get(name) as AppRecord);
     return change ? [[name, change] as const] : [];
   });
+  const restoredApps = [...apps.values()]
+    .filter((each) => each.project === project && hasVolumes(each) && !own.includes(each))
+    .map(({ name }) => name).sort();
   return {
     apps: own.map(projectApp),
+    ...restoredApps.length > 0 && { restoredApps },
     ...formerApps.length > 0 && { formerApps },
     ...formerChanges.length > 0 && { formerChanges: Object.fromEntries(formerChanges) },
     hosts: hosts.map(projectHost),
