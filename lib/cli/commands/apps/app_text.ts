@@ -274,6 +274,7 @@ export function volumesText(volumes: readonly VolumeView[], paint: Paint): strin
       problem,
       ...replication?.warnings ?? [],
       movingTo && `it is being moved to ${movingTo}`,
+      volume.moveAwaits === "commands" && "the move waits for a command or cron run to end",
       restoredAt && `a backup replaced its files at ${new Date(restoredAt).toISOString()}`,
       moveFailure && `the last move failed: ${moveFailure}`,
     ].flatMap((note) => note ? sanitize(`${app}/${name}: ${note}`) : []);

@@ -56,16 +56,23 @@ Deno.test("a move stops the programs once its rounds no longer shrink, and no co
   const runs = world.reports.length;
   await world.until(() => world.reports.length > runs, () => "no cron run during the move");
   assertEquals(rounds.length, 1);
-  assertRun(await world.machines.until(move.done), 0, "while the programs run", "Stopping the");
+  assertRun(
+    await world.machines.until(move.done),
+    0,
+    "while the programs run",
+    "Stopping the",
+    "Starting the programs on node2",
+  );
   assertEquals(rounds, ["live 1:v1", "live 1:v1", "live 1:v1", "last "]);
   await world.counts("2:v1");
 
   rounds = [];
-  world.commandMs = 10_000;
+  world.commandMs = 15_000;
   await world.until(() => world.reports.at(-1)?.machine === 2, () => "no cron run");
-  const back = world.start(["volume", "move", "shop/files", "node1"]);
+  const back = world.start(["volume", "move", "shop/files", "node1"], DESK + 1);
   await world.machines.pass(9_000);
   assertEquals(new Set(rounds), new Set(["live 2:v1"]));
+  assertRun(await world.run("volume", "list"), 0, "the move waits for a command or cron run");
   assertRun(await world.machines.until(back.done), 0, "waiting for a command or cron run");
   await world.counts("1:v1");
   assertEquals(await temporaries(world), []);

@@ -37,6 +37,8 @@ export async function finish(
   const [holder] = holdersOf(view);
   const steps = await manualSteps(session, view, list);
   const shouldRun = holder !== undefined && isNeeded(view) && steps.length === 0;
+  // Otherwise a move's last line would say that it still copies.
+  if (shouldRun && undoCommand) session.say(`Starting the programs on ${holder.name}`);
   const failure = shouldRun ? await awaitPrograms(run, app, holder.id) : undefined;
   const place = `${app}/${volume} is on ${holderNames(view)}`;
   // The standby has usually caught up while the programs were starting.
