@@ -82,6 +82,8 @@ test(
 test("a backup's pause takes turns with those of a standby", async (member) => {
   const writers = member.host.processes.writersOf!("shop");
   await using _ = await member.startProgram(tableWriter("wal", "table"));
+  // The program may get no processor between two passes, which would then need no pause.
+  member.beforePass = () => member.shell("echo >> other");
   let next: Promise<boolean> | undefined;
   member.beforePause = async () => {
     member.beforePause = () => {};
