@@ -53,7 +53,7 @@ Deno.test("a standby counts as protection only when ready, and planned work is q
 
   assertMatch(
     await runQuietly(world, "volume", "move", "shop/db", "node2"),
-    /^Moving shop\/db, shop\/files to node2\n.*standby on node1 .*\nshop\/db is on node2\s*$/,
+    /^Moving shop\/db, shop\/files to node2\nStarting.*\n.*standby on node1 .*\nshop\/db is on node2\s*$/,
   );
   await runQuietly(world, "drain", "node2");
   await world.protects(1, 2);
