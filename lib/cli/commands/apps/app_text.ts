@@ -11,6 +11,7 @@ import {
   returnedCopyOf,
   type RolloutKind,
   type RolloutView,
+  standbyStateText,
   standbyText,
   type VolumeView,
 } from "../../../hosting/apps/protocol/mod.ts";
@@ -263,7 +264,7 @@ export function volumesText(volumes: readonly VolumeView[], paint: Paint): strin
       return [member.name, shown, size, directory ?? NOTHING];
     });
     if (standby?.member) {
-      cells.push([standby.member.name, `standby, ${standby.state}`, NOTHING, NOTHING]);
+      cells.push([standby.member.name, `standby, ${standbyStateText(standby)}`, NOTHING, NOTHING]);
     }
     return (cells.length > 0 ? cells : [Array<string>(4).fill(NOTHING)])
       .map((each) => [`${app}/${name}`, path ?? NOTHING, ...each]);

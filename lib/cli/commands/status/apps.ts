@@ -1,5 +1,9 @@
 import { primaryOf } from "../../../hosting/apps/copies/mod.ts";
-import { type AppView, expectedCopies } from "../../../hosting/apps/protocol/mod.ts";
+import {
+  type AppView,
+  expectedCopies,
+  standbyStateText,
+} from "../../../hosting/apps/protocol/mod.ts";
 import { namesText, type ProblemList, type Reports } from "../../../monitoring/problems/mod.ts";
 import { databaseIn } from "../../programs/database_servers.ts";
 import { formatBytes } from "../../terminal/mod.ts";
@@ -95,6 +99,6 @@ function riskNotes(app: AppView, reports: Reports): string[] {
 function standbyNotes({ volumes = [] }: AppView): string[] {
   const standby = volumes.find((volume) => volume.standby)?.standby;
   if (standby === undefined || standby.awaitsHosts) return [];
-  const state = standby.state === "ready" && standby.isInSync ? "in sync" : standby.state;
+  const state = standbyStateText(standby);
   return [`standby ${state}${standby.member ? ` on ${standby.member.name}` : ""}`];
 }

@@ -31,6 +31,10 @@ export function remarkInComposeTerms(remark: Remark, service: string): string {
       return `The volume ${volume} starts without data, but ${silent.join(", ")} could not be ` +
         "asked for a copy";
     }
+    case "RESPONSES_WAIT":
+      // The plan lists each service's protection, but not its limits.
+      return "A failover may still lose the latest writes of jobs and WebSockets, those through " +
+        "tcp ports, and data in memory";
     case "VOLUMES_PLACED":
     case "FIRST_START":
       return "";

@@ -22,7 +22,7 @@ export type Advice =
     | { readonly code: "NAME_TAKEN"; readonly app: string }
     | { readonly code: "BUILDER_MISSING" }
     // In a plan's notes and warnings.
-    | { readonly code: "VOLUMES_PLACED" }
+    | { readonly code: "VOLUMES_PLACED" | "RESPONSES_WAIT" }
     | { readonly code: "HEALTH_PATH_MISSING"; readonly program: string }
     | {
       readonly code: "HEALTHCHECK_IGNORED";

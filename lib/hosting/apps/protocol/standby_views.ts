@@ -39,6 +39,11 @@ export function standbyText(view: StandbyView): string {
   return `${standby}${place} ${syncText(view) ?? STATES[state] ?? `is ${state}`}${age}`;
 }
 
+/** A standby's state in a word or two, for a table. */
+export function standbyStateText({ state, isInSync }: StandbyView): string {
+  return state === "ready" && isInSync ? "in sync" : state;
+}
+
 function syncText({ state, isInSync }: StandbyView): string | undefined {
   if (state === "ready" && isInSync) return "is in sync, and has every acknowledged write";
   if (isInSync !== false || (state !== "ready" && state !== "behind")) return undefined;

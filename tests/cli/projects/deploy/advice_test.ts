@@ -78,8 +78,9 @@ const REMARKS: readonly Row[] = [
     expected: "The volume rows starts without data, but bob, cat could not be asked for a copy",
   },
   {
-    advice: { code: "VOLUMES_PLACED" },
-    expected: "",
+    advice: { code: "RESPONSES_WAIT" },
+    expected: "A failover may still lose the latest writes of jobs and WebSockets, those through " +
+      "tcp ports, and data in memory",
   },
   {
     advice: { code: "VOLUMES_PLACED" },

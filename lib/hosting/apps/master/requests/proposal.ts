@@ -48,13 +48,14 @@ export async function proposalOf(
   const before = apps.get(application.name) ?? newRecord(application.name);
   const live = releaseOf(before, before.live)?.application;
   const beginsToWait = standbyOptionsOf(application)?.wait && !standbyOptionsOf(live)?.wait;
+  const waitNote = { code: "RESPONSES_WAIT", text: WAIT_TEXT } as const;
   return {
     kind: "deploy",
     before,
     number: before.lastRelease + 1,
     application,
     ...imageFieldsOf(request),
-    notes: defaultNotes(written, application, live).concat(beginsToWait ? WAIT_TEXT : []),
+    notes: [...defaultNotes(written, application, live), ...beginsToWait ? [waitNote] : []],
     approve,
     volumeOn,
     ...request.op === "plan" && { assumedSecrets: request.assumedSecrets },

@@ -76,7 +76,7 @@ export interface Proposal extends ReleaseImages {
   readonly number: number;
   readonly application: Application;
   /** Which defaults of a deploy are news. */
-  readonly notes?: readonly string[];
+  readonly notes?: readonly Remark[];
   /** The members that the deploy approves to run the application. */
   readonly approve?: readonly string[] | undefined;
   /** The member that a deploy wants its new volumes on. */
