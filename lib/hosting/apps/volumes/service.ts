@@ -204,8 +204,8 @@ export class VolumeService {
   }
 
   /**
-   * A deploy chooses a new id, with the epoch 0, if it has seen no marker. Its own repeated request,
-   * or another application with that `source`, may have recorded one since. The master then plans
+   * A deploy chooses a new id, with the epoch 0, if it has seen no marker. An earlier attempt, or
+   * another application with that `source`, may have written one since. The master then plans
    * again.
    */
   async #markAdopted(request: Marked): Promise<void> {
