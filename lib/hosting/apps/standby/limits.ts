@@ -56,8 +56,10 @@ export const STAYS_BEHIND_MS = 30_000;
 export const SLOW_HOLD_MS = 250;
 /** Milliseconds of waiting for a large file that count as a stall: half a quick round. */
 export const STALLED_HOLD_MS = 500;
-/** Stalls in a row until a standby counts as behind: one large upload may cause two. */
+/** Stalls until a standby counts as behind: one large upload may cause two. */
 export const STALLS = 3;
+/** Milliseconds for which a stall counts toward those: quick rounds may come between them. */
+export const STALLS_MS = 15_000;
 /** Milliseconds for which a slow file is named: longer than `RESYNC_MAX_MS`, to leave no gap. */
 export const SLOW_FILE_MS = 360_000;
 /** Milliseconds for which a handover may keep programs stopped: as long as a stuck move. */

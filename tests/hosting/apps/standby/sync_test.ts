@@ -202,6 +202,19 @@ Deno.test("a large file stalls responses ever more rarely, and status names it",
   const holds = await holdsDuring(world, 20_000);
   assert(Math.max(...holds) < HOLD_MS, holds.join());
   assertEquals(new Set(holds.slice(15)), new Set([0]));
+
+  // Quick rounds come between the slow ones.
+  delayMs = () => 0;
+  await world.syncs(1, 2, 330_000);
+  for (let stall = 0; stall < 3; stall++) {
+    assert(world.record?.standby?.isInSync);
+    const delays = [400];
+    delayMs = () => delays.pop() ?? 0;
+    await world.machines.pass(1_000);
+    await world.until(() => delays.length === 0, () => "no round");
+    await world.machines.pass(2_000);
+  }
+  assert(!world.record?.standby?.isInSync);
 });
 
 Deno.test("a restart and a handover stay in sync, but a release that does not wait does not", async () => {

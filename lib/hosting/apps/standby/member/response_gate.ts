@@ -13,6 +13,7 @@ import {
   SLOW_HOLD_MS,
   STALLED_HOLD_MS,
   STALLS,
+  STALLS_MS,
 } from "../limits.ts";
 import type { HolderReport } from "../messages.ts";
 import {
@@ -48,7 +49,7 @@ export class ResponseGate {
   #standbyKey: string | undefined;
   /** What the last report said of the rounds. */
   #reported: Pick<HolderReport, "round" | "failure"> = {};
-  /** The end times of the latest consecutive *stalls*: long waits for a large file. */
+  /** The end times of the latest *stalls*: long waits for a large file. */
   #stalls: Millis[] = [];
   /** The next sync of the holder's disk, while responses wait for its start, and the latest. */
   #nextFlush: Promise<void> | undefined;
@@ -133,7 +134,6 @@ export class ResponseGate {
       limit.cancel();
       this.#held.delete(response);
       if (this.#noteWait(startedAt)) this.#countStall(startedAt);
-      else this.#stalls = [];
     }
   }
 
@@ -222,6 +222,7 @@ export class ResponseGate {
   /** Responses that overlap share their rounds, so they count as one stall. */
   #countStall(startedAt: Millis): void {
     if (startedAt < (this.#stalls.at(-1) ?? 0)) return;
+    this.#stalls = this.#stalls.filter((endedAt) => startedAt - endedAt < STALLS_MS);
     this.#stalls.push(this.#context.node.ports.clock.now());
     if (this.#stalls.length >= STALLS) this.#leave();
   }
