@@ -281,6 +281,29 @@ test("a large upload advances by one step for each query that responses wait for
   await eventually("the rest arrives", () => upload.bytesRead > body.length);
 });
 
+test("an upload that waits for others does not time out, and gets an early response", async () => {
+  await using site = await startSite("public port", { responseTimeoutMs: 5_000 });
+  const body = Buffer.alloc(2 * PACED_BODY_BYTES, ".");
+  using uploader = new RawClient(site.port, head("PUT /", `Content-Length: ${body.length + 1}`));
+  uploader.write(".");
+  const upload = await site.worker.respond("");
+  using other = new RawClient(site.port, POST);
+  await site.worker.respond(WHOLE);
+  await site.node.asked();
+  const written = new Promise((done) => uploader.socket.write(body, done));
+  await eventually("a step arrives", () => upload.bytesRead >= PACED_BODY_BYTES);
+  const clients = [...site.proxy.server.ports].flatMap(({ connections }) => [...connections]);
+  const later = performance.now() + 6_000;
+  for (const request of clients.flatMap(({ requests }) => requests)) request.sweep(later);
+  upload.write(WHOLE);
+  await site.node.asked(2);
+  await written;
+  for (let trip = 0; trip < 20; trip++) await site.seenBy(other);
+  await site.node.answer();
+  await site.node.answer();
+  assertMatch(await uploader.until("\r\n"), /^HTTP\/1.1 200/);
+});
+
 test("a held response slows its worker down, and then arrives whole", async () => {
   await using site = await startSite();
   const body = Buffer.alloc(32 << 20, ".");

@@ -118,6 +118,8 @@ export class Attempt {
   /** Called periodically. Notes the upload's progress, and returns which side is being awaited. */
   sweep(now: number): Wait {
     const { bytes = 0, isBlocked = false } = this.upload ?? {};
+    // A wait for other visitors' responses is not the worker's fault.
+    if (isBlocked && this.upload?.isYielding) this.#sentAt = now;
     const isClientsTurn = this.#head.hasBody && this.wasSent &&
       !this.#request.body.isComplete && !isBlocked;
     if (!isClientsTurn || bytes - this.#bodyBytes >= BODY_LEAST_BYTES) {

@@ -343,10 +343,11 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
 
   onEnd(trailers: string[]): void {
     // The worker's connection has returned to its pool or closed, so `#abandon` must not close it.
-    (this.#attempt as Attempt).source = undefined;
+    const attempt = this.#attempt as Attempt;
+    attempt.source = attempt.upload = undefined;
     this.#writer.forgetSource();
     // While the end waits, the rest of an upload must not reach that connection either.
-    if (this.#attempt?.hold?.keepsEnd(trailers)) return this.#discardRequest();
+    if (attempt.hold?.keepsEnd(trailers)) return this.#discardRequest();
     if (!this.#begin()) return;
     this.#abandon();
     this.#end(trailers.length > 0 ? responseTrailers(trailers) : undefined);
