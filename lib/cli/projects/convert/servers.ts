@@ -89,8 +89,14 @@ export function serverOf(group: Group, stack: Stack): ConvertedServer | undefine
   ];
   // The server runs no script once its setup is done, so a refusal would only lock its data in.
   const skipped = `${server} has data already, so scripts that it cannot run are skipped`;
-  const noteSkipped: Report = (_kind, setting) => report("note", setting, skipped);
+  let skipsScripts = false;
+  const noteSkipped: Report = (_kind, setting) => {
+    skipsScripts = true;
+    report("note", setting, skipped);
+  };
   const reportScript = hasDataInServer(group.name, stack) ? noteSkipped : report;
+  // As in Docker, they do not run if there is data.
+  const scripts = hasData ? [] : initScriptsOf(draft, variables, reportScript);
   return {
     service: {
       ...read,
@@ -98,14 +104,14 @@ export function serverOf(group: Group, stack: Stack): ConvertedServer | undefine
       project,
       major: known?.major,
       extensions,
+      ...skipsScripts ? { skipsScripts } : {},
       on: Object.fromEntries(tags.map(([key, value]) => [key, stringOf(value)])),
     },
     program: namedProgramOf(service, group.name, stack),
     port,
     movableExtensions: [...extensions, ...known?.extras ?? []],
     imageMajor: parseInt(service.config?.env["PG_MAJOR"] ?? "") || undefined,
-    // As in Docker, they do not run if there is data.
-    scripts: hasData ? [] : initScriptsOf(draft, variables, reportScript),
+    scripts,
   };
 }
 

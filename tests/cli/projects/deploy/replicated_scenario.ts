@@ -120,6 +120,10 @@ await Host.with(async (host) => {
     const flags = ["--project", "new"];
     host.write("shop/init/2.sql", "TABLE missing");
     await deploy(1, { flags }, /2.sql, line 1.*db failed; web not started/s);
+    // The server has a volume now, but must not complete its setup without a script.
+    host.write("shop/init/3.sh", "true");
+    await deploy(2, { flags }, /must be .sql or .sql.gz, since pg-new-db has no data yet/);
+    Deno.removeSync(`${host.folder}/shop/init/3.sh`);
     host.write("shop/init/2.sql", "TABLE seeds");
     await deploy(0, { flags }, /These run once: 1.sql.*db, web deployed$/s);
     assertEquals(await sql("new", "TABLE seeds"), "once");

@@ -24,6 +24,8 @@ export interface PostgresService {
   readonly settings: Readonly<Record<string, string>>;
   /** The init scripts, `.sql` or `.sql.gz`, in the order in which they run. */
   readonly scripts: readonly { readonly name: string; readonly bytes: Uint8Array }[];
+  /** Set if it has other init scripts, which only a server with data can do without. */
+  readonly skipsScripts?: boolean;
   /** The tags of the members that may have a copy. */
   readonly on: Readonly<Record<string, string>>;
 }

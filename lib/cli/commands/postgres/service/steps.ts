@@ -181,6 +181,10 @@ function* conflictsWith(server: Described, service: PostgresService): Generator<
     const reason = `is newer than ${service.server}, which has ${server.major} and keeps it`;
     yield { kind: "major", name: `PostgreSQL ${service.major}`, reason };
   }
+  if (service.skipsScripts && server.phase !== "done") {
+    const reason = `must be .sql or .sql.gz, since ${service.server} has no data yet`;
+    yield { kind: "script", name: "in /docker-entrypoint-initdb.d", reason };
+  }
   if (server.phase !== "done") return;
   if (server.user !== service.user) {
     yield { kind: "variable", name: "POSTGRES_USER", reason: `must stay ${server.user}` };
