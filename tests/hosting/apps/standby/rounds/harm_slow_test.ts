@@ -67,6 +67,19 @@ test("a journal that several passes delete does not make its volume look emptied
   assertEquals(pair.copy, tree);
 });
 
+test("a volume that keeps losing its few files is kept only at first, or if it loses many", async (pair) => {
+  const fillAndEmpty = async (script: string) => {
+    for (const each of [script, "rm -r *"]) {
+      await pair.shell(each);
+      await pair.send();
+    }
+  };
+  for (let job = 0; job < 5; job++) await fillAndEmpty("echo job >spooled");
+  assertEquals(pair.kept.length, 3);
+  await fillAndEmpty(MANY);
+  assertEquals(pair.kept.length, 4);
+});
+
 test("the standby commits nothing that the holder's disk has not synced", async (pair) => {
   const { startCommand } = pair.holder.processes;
   pair.holder.processes.startCommand = async (...args) => {

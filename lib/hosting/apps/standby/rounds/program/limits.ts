@@ -36,3 +36,5 @@ export const SYNCED_FILES = 200;
 export const JOURNAL_BYTES = 67_108_864;
 /** Files that a volume must lose to count as emptied, unless none is left: more than a journal. */
 export const EMPTIED_FILES = 10;
+/** Times that a volume is emptied until losing a few files is its routine, as for a spool. */
+export const ROUTINE_EMPTYINGS = 3;

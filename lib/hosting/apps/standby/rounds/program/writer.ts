@@ -4,7 +4,7 @@
  */
 import { BlockHasher } from "./blocks.ts";
 import { type Apply, Journal, replay, syncStore } from "./journal.ts";
-import { EMPTIED_FILES } from "./limits.ts";
+import { EMPTIED_FILES, ROUTINE_EMPTYINGS } from "./limits.ts";
 import { type BlockHashes, frameSplitter, type Patch, volumeOf } from "./messages.ts";
 import { Tree, type TreeOptions } from "./tree.ts";
 
@@ -18,6 +18,8 @@ export class Writer {
   readonly #lost = new Map<string, number>();
   /** How many entries it creates, at most. */
   #created = 0;
+  /** How many records have deleted all of a volume's few files. */
+  readonly #emptyings = new Map<string, number>();
 
   constructor(options: TreeOptions) {
     this.#tree = new Tree(options);
@@ -61,7 +63,11 @@ export class Writer {
     for (const [volume, paths] of Map.groupBy(this.#lost, ([path]) => volumeOf(path))) {
       const lost = paths.reduce((sum, [, files]) => sum + files, 0);
       const enough = lost < EMPTIED_FILES ? lost + 1 : 2 * lost;
-      if (lost > 0 && this.#tree.countFiles(volume, enough) < enough) return false;
+      const emptyings = this.#emptyings.get(volume) ?? 0;
+      if (lost < EMPTIED_FILES && emptyings >= ROUTINE_EMPTYINGS) continue;
+      if (this.#tree.countFiles(volume, enough) >= enough) continue;
+      if (lost < EMPTIED_FILES) this.#emptyings.set(volume, emptyings + 1);
+      return false;
     }
     this.#lost.clear();
     this.#created = 0;
