@@ -231,6 +231,16 @@ Deno.test("an event is sent at once and only once, with its cause", () => {
   ]);
 });
 
+Deno.test("a standby's promotion is sent although the rate limit holds other events", () => {
+  const timeline = new Timeline();
+  for (let at = 0; at < 7; at++) {
+    timeline.pass(10, [], { events: [{ ...problem("cron"), id: `${at}`, at }] });
+  }
+  assertEquals(timeline.sent.length, 6);
+  const promotion = { ...problem("shop"), code: "STANDBY_PROMOTED", at: 70 };
+  assertEquals(timeline.pass(10, [], { events: [promotion] }).sent.slice(6), ["70 event shop"]);
+});
+
 Deno.test("a problem that flaps for a day is reported, in few messages", () => {
   for (const seconds of [20, 80, 600, 3_600, 18_000]) {
     const timeline = new Timeline();

@@ -174,7 +174,9 @@ function isUrgent({ state, subject }: Item): boolean {
 
 function maySend({ restedAt }: Ledger, items: readonly Item[], now: number): boolean {
   const hasToken = restedAt - now <= (MESSAGE_BURST - 1) * MESSAGE_INTERVAL_MS;
-  return hasToken || items.some(isUrgent);
+  // A failing host has often used up the messages when this one says which writes may be lost.
+  const hasPromotion = items.some(({ code }) => code === "STANDBY_PROMOTED");
+  return hasToken || hasPromotion || items.some(isUrgent);
 }
 
 /** An item's sort key in a message: the lowest comes first. */
