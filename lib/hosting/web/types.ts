@@ -351,10 +351,14 @@ export interface AwaitedStandby {
 export interface Move {
   /** The application's name. */
   readonly app: string;
+  /** Differs between the stages of an application's moves. */
+  readonly id: number;
   /** `stopping` lasts until the master has decided where the programs start. */
   readonly stage: "stopping" | "starting";
   /** How long each request, or connection to a private port, may wait for a worker. */
   readonly holdMs: number;
+  /** The programs that are expected to start, as `APP/PROGRAM`. */
+  readonly programs: readonly string[];
   /** The services whose calls wait too. */
   readonly services: readonly string[];
 }

@@ -18,8 +18,12 @@ async function post(port: number, body: string, ...headers: string[]): Promise<s
   return `${text.slice(9, 12)} ${text.slice(text.indexOf("\r\n\r\n") + 4)}`.trim();
 }
 
-function announceMove({ server }: Proxy, stage: "stopping" | "starting"): Promise<unknown> {
-  const moves = [{ app: "shop", stage, holdMs: 600_000, services: [] }];
+function announceMove(
+  { server }: Proxy,
+  stage: "stopping" | "starting",
+  programs = [WEB],
+): Promise<unknown> {
+  const moves = [{ app: "shop", id: 1, stage, holdMs: 600_000, programs, services: [] }];
   return server.execute({ type: "member", facts: { moves } });
 }
 
@@ -255,6 +259,30 @@ test("during a move, requests wait on every member, although none has a copy", a
   }
   await standby.route([worker.port]);
   assertEquals(await Promise.all(answers), ["200 3", "200 3", "200 3"]);
+});
+
+test("a move holds no request for a program that is stopped, or has served since", async () => {
+  await using worker = await startWorker("ok");
+  await using members = await startMembers([[], [worker.port]]);
+  const [forwarder, holder] = members;
+  for (const member of members) {
+    await announceMove(member, "starting");
+    member.server.sweep();
+  }
+  await holder.route([]);
+  await sees(forwarder, 0);
+  const assertFails = async (member: typeof holder) => {
+    assertEquals(await ask(member.port, "GET /.muster/up"), "503 No worker is ready");
+    const answer = ask(member.port);
+    await member.inFlight(1);
+    member.server.sweep(performance.now() + 60_000);
+    assertEquals(await answer, "503 No worker is ready");
+  };
+  for (const member of members) await assertFails(member);
+
+  await using stopped = await startMembers([[], []]);
+  await announceMove(stopped[0], "starting", ["shop/other"]);
+  await assertFails(stopped[0]);
 });
 
 test("a handover waits for a request, but not for a WebSocket or an event stream", async () => {

@@ -75,7 +75,9 @@ for (const way of ["on one member", "between members", "between members with TLS
         "no copy is left",
         () => networks[0]?.instancesOf("tcp", program).length === 0,
       );
-      near.moves = [{ app: "db", stage: "stopping", holdMs: 9 * RELAY_OUTAGE_MS, services: [] }];
+      const holdMs = 9 * RELAY_OUTAGE_MS;
+      const awaited = { programs: [program], services: [] };
+      near.moves = [{ app: "db", id: 1, stage: "stopping", holdMs, ...awaited }];
       const client = await dial(host, port);
       const reply = exchange(client, "early");
       for (let turn = 0; turn < 20; turn++) {

@@ -9,6 +9,7 @@
 import type { Millis, NodeId, Timer } from "../../../base/core/mod.ts";
 import type { Move, ProgramPlan } from "../../workers/mod.ts";
 import { isSupervised, programsOf } from "../config/mod.ts";
+import { entryOf } from "../placement/mod.ts";
 import type { Assignment } from "../rollout/mod.ts";
 import { named } from "../volumes/mod.ts";
 import type { AgentDependencies } from "./dependencies.ts";
@@ -19,7 +20,8 @@ export class AppMove {
   readonly #dependencies: AgentDependencies;
   /** The member that had the volumes in the last assignment. */
   #holder: NodeId | undefined;
-  #stage: Move["stage"] | undefined;
+  #move: Move | undefined;
+  #stages = 0;
   /**
    * Ends the stage. Without it, a member that loses the master during a handover would hold
    * requests forever.
@@ -44,31 +46,51 @@ export class AppMove {
         const { movingTo, replacement } = named(volumes, name) ?? {};
         return movingTo && !movingTo.isPreparing && !replacement;
       });
-    const wasStopping = this.#stage === "stopping";
+    const wasStopping = this.#move?.stage === "stopping";
     const hasMoved = before !== undefined && before !== this.#holder;
-    if (isStopping === wasStopping && !hasMoved) return;
-    const plans = programsOf(run.release.application).filter(isSupervised).map(({ plan }) => plan);
+    const isNewStage = isStopping !== wasStopping || hasMoved;
+    if (!isNewStage && this.#move === undefined) return;
+    const programs = programsOf(run.release.application).filter(isSupervised);
+    // A program that an operator has stopped will not start, so its clients must not wait.
+    const plans = programs.filter((each) => !entryOf(run.placement, each).stoppedOn)
+      .map(({ plan }) => plan);
     // "starting" also follows a failed handover, whose programs start again where they were.
-    this.#enter(isStopping ? "stopping" : "starting", plans);
+    if (isNewStage) this.#enter(isStopping ? "stopping" : "starting", plans);
+    else this.#follow(plans);
   }
 
   /** Returns to the ordinary waits. */
   end(): void {
-    if (this.#stage !== undefined) this.#publish(undefined);
+    this.#stageTimer?.cancel();
+    if (this.#move !== undefined) this.#publish(undefined);
   }
 
   #enter(stage: Move["stage"], plans: readonly ProgramPlan[]): void {
     const startMs = totalMs(plans, "startTimeoutMs");
     const holdMs = totalMs(plans, "drainTimeoutMs") + totalMs(plans, "stopTimeoutMs") + startMs;
-    const services = plans.flatMap((plan) => plan.services);
-    this.#publish({ app: this.#app, stage, holdMs, services });
+    this.#publish({ app: this.#app, id: ++this.#stages, stage, holdMs, ...this.#awaited(plans) });
     const stageMs = stage === "starting" ? startMs : holdMs;
+    this.#stageTimer?.cancel();
     this.#stageTimer = this.#dependencies.node.ports.clock.setTimer(stageMs, () => this.end());
   }
 
+  /** Drops the programs that were stopped during the stage. */
+  #follow(plans: readonly ProgramPlan[]): void {
+    const awaited = this.#awaited(plans);
+    if (this.#move?.programs.some((program) => !awaited.programs.includes(program))) {
+      this.#publish({ ...this.#move, ...awaited });
+    }
+  }
+
+  #awaited(plans: readonly ProgramPlan[]): Pick<Move, "programs" | "services"> {
+    return {
+      programs: plans.map(({ name }) => `${this.#app}/${name}`),
+      services: plans.flatMap((plan) => plan.services),
+    };
+  }
+
   #publish(move: Move | undefined): void {
-    this.#stage = move?.stage;
-    this.#stageTimer?.cancel();
+    this.#move = move;
     // This fails only if the member can run no programs, which the application's start reports.
     this.#dependencies.workers.setMove(this.#app, move).catch(() => {});
   }

@@ -246,10 +246,25 @@ export class ListeningPort {
     );
   }
 
-  /** The move of a route's application, unless the members that could run it are all down. */
+  /** The move that a route's program has yet to complete, unless its members are all down. */
   moveOf(route: ProxyRoute): Move | undefined {
-    const move = this.facts.moves?.find(({ app }) => app === route.owner);
-    return move && route.forwarding?.instancesOf(route).isDown ? undefined : move;
+    const move = this.facts.moves?.find(({ programs }) => programs.includes(route.program));
+    if (move === undefined || move.id === route.completedMove) return undefined;
+    return route.forwarding?.instancesOf(route).isDown ? undefined : move;
+  }
+
+  /** Notes the programs that serve again after a move, so that a later outage holds no requests. */
+  completeMoves(): void {
+    for (const route of this.routes) {
+      const move = this.moveOf(route);
+      if (move?.stage !== "starting") continue;
+      const isServed = route.hasWorkers || route.forwarding?.instancesOf(route).ready[0];
+      if (!isServed) continue;
+      // The member that runs the program also has a route that only forwards.
+      for (const each of this.routes) {
+        if (each.program === route.program) each.completedMove = move.id;
+      }
+    }
   }
 
   /**

@@ -65,6 +65,8 @@ export class ProxyRoute {
   holdMs = 0;
   /** Whether it has a worker, or has had one since it has been held. */
   isUp = false;
+  /** The id of the last move after which its program has served. */
+  completedMove: number | undefined;
   /** A closing route keeps no port open. */
   isClosing = false;
   isClosed = false;

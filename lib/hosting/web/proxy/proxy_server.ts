@@ -132,6 +132,7 @@ export class ProxyServer implements ExchangeContext {
     }
     for (const port of this.#ports) {
       port.resume();
+      port.completeMoves();
       if (!port.offersHttp2) {
         for (const { http2, isSecure } of port.connections) if (isSecure) http2?.close();
       }

@@ -86,7 +86,8 @@ export class RelayPort {
       this.#accepting ??= this.#accept(this.#listener).finally(() => this.#accepting = undefined);
     }
     if (this.#wildcard !== undefined) this.#dropOutsiders((client) => client.isOverdue(now));
-    const move = moves.find(({ app }) => this.#programs[0]?.startsWith(`${app}/`));
+    const owners = this.#programs.map(programOfRoute);
+    const move = moves.find(({ programs }) => owners.some((owner) => programs.includes(owner)));
     const waitMs = Math.max(RELAY_WAIT_MS, move?.holdMs ?? 0);
     const isReplacing = this.#programs.some((route) => this.#instances.isExpected(route));
     this.#reviewOutage(now, isReplacing || move !== undefined);

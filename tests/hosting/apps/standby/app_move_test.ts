@@ -53,3 +53,24 @@ Deno.test("without a standby, clients wait only once a move stops the programs",
     assertEquals(current?.stage, stage, what);
   }
 });
+
+Deno.test("no client waits for a program that is stopped before or after its move", () => {
+  const programs = { cart: { command: "./cart" }, mail: { command: "./mail" } };
+  const release = { application: readApplication({ name: "shop", programs }) };
+  let current: Move | undefined;
+  const workers = { setMove: (_: string, move?: Move) => Promise.resolve(current = move) };
+  const clock = { setTimer: () => ({ cancel() {} }) };
+  const move = new AppMove("shop", { workers, node: { ports: { clock } } } as never);
+  const events = [
+    { holder: "ada", stopped: ["cart"] },
+    { holder: "bob", stopped: ["cart"], awaited: ["mail"] },
+    { holder: "bob", stopped: ["cart", "mail"], awaited: [] },
+    { holder: "ada", stopped: [], awaited: ["cart", "mail"] },
+  ];
+  for (const { holder, stopped, awaited } of events) {
+    const placement = Object.fromEntries(stopped.map((name) => [name, { stoppedOn: [holder] }]));
+    move.record({ run: { release, placement }, standby: { holder: { id: holder } } } as never);
+    assertEquals(current?.programs, awaited?.map((name) => `shop/${name}`));
+    assertEquals(current?.services.length, awaited?.length);
+  }
+});

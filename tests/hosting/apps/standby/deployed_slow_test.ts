@@ -187,5 +187,13 @@ Deno.test(
 
       const written: string[] = (await ask("127.0.0.1")).match(/[\da-f-]{36}/g) ?? [];
       assertEquals(written.sort(), [...duringDrain, ...duringMove, ...withoutStandby].sort());
+
+      // The move's hold would last for minutes yet, but a site that is stopped will not start.
+      await muster("stop journal/web");
+      await muster(`volume move journal/files ${first}`);
+      for (const host of ["127.0.0.1", "127.0.0.2", "127.0.0.3"]) {
+        const probe = await fetch(`http://${host}:${httpPort}/.muster/up`);
+        assertEquals([probe.status, (await probe.text()).trim()], [503, "No worker is ready"]);
+      }
     }),
 );
