@@ -46,7 +46,7 @@ export interface BackupRecord {
   readonly addresses?: readonly string[];
   /** The clusters before this one, oldest first, and this one with its latest run. */
   readonly lineage: readonly Ancestor[];
-  /** A run that has no report yet. The next master reports it as failed. */
+  /** A run that has no report yet. The next master looks it up in the repository. */
   readonly running: Pick<RunReport, "number" | "startedAt"> | null;
   readonly last: RunReport | null;
   readonly completeAt: number | null;

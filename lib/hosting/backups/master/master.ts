@@ -14,7 +14,7 @@ import { listRuns, restoreVolume, verifyRun } from "./reading.ts";
 import { Recovery } from "./recovery.ts";
 import { findReplay, replay } from "./replay.ts";
 import { planRestore } from "./restore_plan.ts";
-import { backUp, reportFailure } from "./run.ts";
+import { backUp, reportAbandoned } from "./run.ts";
 import { type BackupsDependencies, Session } from "./session.ts";
 import { setUp, turnOff } from "./setup.ts";
 import { type FollowedTask, type Priority, type Task, Tasks } from "./tasks.ts";
@@ -117,7 +117,7 @@ export class BackupMaster {
   #due(): Work | undefined {
     const dependencies = this.#dependencies;
     const { record, record: { running } } = dependencies.table.copy;
-    if (running !== null) return () => reportFailure(dependencies, running, "the master changed");
+    if (running !== null) return (task) => reportAbandoned(dependencies, task, running);
     if (dependencies.hold.isHeld) return this.#recovery.next();
     // An archive (a volume's log files) may ask for a run because it has no backup to be replayed
     // on. Unlike a scheduled run, that one is not postponed while a member is being drained.

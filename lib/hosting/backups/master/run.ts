@@ -63,8 +63,7 @@ export async function backUp(
     // A base can be replayed only once the archive has reached its end.
     await dependencies.archives.flushAll(task.signal);
     const listing = await session.restic.listing((problem) => skipped = problem);
-    const history = historyOf(runsOf(listing.snapshots), table.copy.record.lineage);
-    const run = history.find((each) => each.cluster === cluster && each.number === running.number);
+    const { history, run } = findRun(dependencies, listing, running);
     if (run === undefined) throw new Error("the repository does not list it");
     const last: RunReport = {
       ...running,
@@ -109,20 +108,55 @@ async function startTime(dependencies: BackupsDependencies, { signal }: Task): P
   return second();
 }
 
-/** Records that a run has failed. */
-export async function reportFailure(
+/**
+ * Reports the run that an earlier master has left. That master may have stored all of it, and only
+ * lost its role before the report, so the repository decides.
+ */
+export async function reportAbandoned(
+  dependencies: BackupsDependencies,
+  task: Task,
+  running: Pick<RunReport, "number" | "startedAt">,
+): Promise<RunReport> {
+  const listing = await Session.open(dependencies, task)
+    .then(({ restic }) => restic.listing(() => {})).catch(() => undefined);
+  const { history, run } = listing ? findRun(dependencies, listing, running) : {};
+  if (!history || !run || run.isInterim || run.missed.length > 0) {
+    return await reportFailure(dependencies, running, "the master changed");
+  }
+  const last: RunReport = { ...endOf(dependencies, running), state: "complete" };
+  await report(dependencies, last, agesOf(dependencies, history));
+  return last;
+}
+
+function findRun(
+  { cluster, table }: BackupsDependencies,
+  { snapshots }: Listing,
+  { number }: Pick<RunReport, "number">,
+): { history: Run[]; run: Run | undefined } {
+  const history = historyOf(runsOf(snapshots), table.copy.record.lineage);
+  return {
+    history,
+    run: history.find((each) => each.cluster === cluster && each.number === number),
+  };
+}
+
+/** The report of a run that ends now, without details. */
+function endOf(
+  dependencies: BackupsDependencies,
+  running: Pick<RunReport, "number" | "startedAt">,
+): Omit<RunReport, "state"> {
+  return { ...running, endedAt: wallTime(dependencies), missed: [], leftOut: [], notes: [] };
+}
+
+async function reportFailure(
   dependencies: BackupsDependencies,
   running: Pick<RunReport, "number" | "startedAt">,
   error: unknown,
 ): Promise<RunReport> {
   const last: RunReport = {
-    ...running,
-    endedAt: wallTime(dependencies),
+    ...endOf(dependencies, running),
     state: "failed",
     error: reasonOf(error),
-    missed: [],
-    leftOut: [],
-    notes: [],
   };
   await report(dependencies, last, {});
   return last;
