@@ -38,6 +38,9 @@ Deno.test("a new master reports its predecessor's run as the repository lists it
   ];
   for (const { manifest, ...expected } of cases) {
     const { last, completeAt, running } = await recordAfter(manifest);
-    assertEquals({ state: last?.state, completeAt, running }, { ...expected, running: null });
+    assertEquals<object>({ state: last?.state, completeAt, running }, {
+      ...expected,
+      running: null,
+    });
   }
 });
