@@ -25,6 +25,8 @@ def main(command: str, *words: str) -> None:
         main("links", command, *words)
     elif command == "switchover":
         roles.switch_over()
+    elif command == "switchover-to":
+        roles.switch_over(words[0])
     elif command == "set":
         settings.change(list(words))
     elif command == "show":

@@ -53,10 +53,13 @@ FULL_BYTES = 64 << 20
 START_FAILED = "PostgreSQL does not start: see muster logs"
 ONE_COPY = "commits are acknowledged with one copy, until it has a synchronous standby"
 
-# The end of the primary's WAL, and how much of that a standby has confirmed.
+# The end of the primary's WAL, how much of that a standby has confirmed, and whether another
+# standby is synchronous.
 WAL_OFFSETS_QUERY = """
-SELECT (pg_current_wal_flush_lsn() - '0/0')::bigint, (max(flush_lsn) - '0/0')::bigint
-FROM pg_stat_replication WHERE application_name = %s
+SELECT (pg_current_wal_flush_lsn() - '0/0')::bigint,
+  (max(flush_lsn) FILTER (WHERE application_name = %(copy)s) - '0/0')::bigint,
+  count(*) FILTER (WHERE application_name <> %(copy)s AND sync_state = 'sync') > 0
+FROM pg_stat_replication
 """
 
 
@@ -85,6 +88,7 @@ class Monitor:
         self._primary_seen_at = -float("inf")
         self._has_caught_up = False
         self._was_synchronous = False
+        self._is_other_synchronous = False
         self._position: list[int] = []
         self._position_at = 0.0
         self._writing = threading.Lock()
@@ -227,6 +231,8 @@ class Monitor:
         history = [int(os.environ["MUSTER_GENERATION"]), timeline]
         synchronous_from = self._position[3] if self._position[:2] == history else 0
         is_synchronous = bool(self.state.get("sync_standby")) and self.is_streaming
+        # Around a switchover, several standbys are synchronous. Only the one that stays so counts.
+        is_synchronous = is_synchronous and not self._is_other_synchronous
         if is_synchronous and not (self._was_synchronous and synchronous_from):
             synchronous_from = byte
         self._was_synchronous = is_synchronous
@@ -256,6 +262,7 @@ class Monitor:
             self._follow_primary()
         elif standby := roles.synchronous_standby(self.state):
             self._turn_strict_on()
+            roles.expire_all_synchronous()
             self._leave_full_disk(standby)
 
     def _watch_health(self) -> None:
@@ -290,8 +297,9 @@ class Monitor:
         cursor = connect()
         with closing(cursor.connection):
             while self._is_standby:
-                cursor.execute(WAL_OFFSETS_QUERY, [os.environ["MUSTER_COPY_ID"]])
-                self._primary_byte, self.confirmed_byte = cursor.fetchone()
+                cursor.execute(WAL_OFFSETS_QUERY, {"copy": os.environ["MUSTER_COPY_ID"]})
+                row = cursor.fetchone()
+                self._primary_byte, self.confirmed_byte, self._is_other_synchronous = row
                 self._primary_seen_at = time.monotonic()
                 time.sleep(POLL_SECONDS)
 

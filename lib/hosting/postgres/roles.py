@@ -12,6 +12,7 @@ import store
 from layout import (
     Failure,
     Refusal,
+    cached_settings,
     call_patroni,
     copy_title,
     is_copy,
@@ -22,6 +23,11 @@ from sessions import TRANSIENT_ERRORS
 
 # The timeout for a switchover. It is long, because the old primary first writes all changed pages.
 SWITCHOVER_SECONDS = 300
+# The wait for a chosen standby to become synchronous: a few of Patroni's loops, and its lag.
+SYNCHRONIZE_SECONDS = 45
+# A key of the shared settings, which Patroni ignores. It exists while all standbys are synchronous
+# for a switchover, and holds the time at which the primary ends that if the command has not.
+ALL_SYNCHRONOUS_UNTIL = "muster_all_synchronous_until"
 
 
 def synchronous_clients(state: Any) -> list[str]:
@@ -40,21 +46,63 @@ def synchronous_standby(state: Any) -> str | None:
 
 def failover_wait() -> str | None:
     """Says why this copy may not be promoted, and which copies may. `None` if this one may."""
-    sync = json.loads(store.get(f"{store.PATRONI}sync") or "{}")
-    names = [sync.get("leader") or "", *(sync.get("sync_standby") or "").split(",")]
-    candidates = sorted(filter(is_copy, names))
+    candidates = _promotable()
     if not candidates or os.environ["MUSTER_COPY_ID"] in candidates:
         return None
     titles = " or ".join(map(copy_title, candidates))
     return f"it may lack the last commits, so the failover waits for {titles}"
 
 
-def switch_over() -> None:
-    """Makes the synchronous standby the primary."""
+def _promotable() -> list[str]:
+    """The ids of the copies that Patroni knows to have every commit, including the primary."""
+    sync = json.loads(store.get(f"{store.PATRONI}sync") or "{}")
+    names = [sync.get("leader") or "", *(sync.get("sync_standby") or "").split(",")]
+    return sorted(filter(is_copy, names))
+
+
+def switch_over(target: str | None = None) -> None:
+    """Makes the copy with the id `target` the primary, by default the synchronous standby."""
     name, primary = store.leader()
     standby = synchronous_standby(patroni_state(primary))
     if standby is None:
         raise Failure("no copy can take over: see muster postgres status")
+    if target is None or target in _promotable():
+        _hand_over(name, primary, target or standby)
+        return
+    # Patroni promotes only a synchronous standby, and lets us choose only how many there are.
+    count = len(store.members()) - 1
+    until = time.time() + 2 * SYNCHRONIZE_SECONDS
+    changes = {"synchronous_node_count": count, ALL_SYNCHRONOUS_UNTIL: until}
+    try:
+        store.edit_settings(lambda settings: settings.update(changes))
+        _await_promotable(target)
+        _hand_over(name, primary, target)
+    finally:
+        # If the store is unavailable, `expire_all_synchronous` does it later.
+        with suppress(*TRANSIENT_ERRORS):
+            store.edit_settings(_end_all_synchronous)
+
+
+def expire_all_synchronous() -> None:
+    """Returns to one synchronous standby, if a switchover was killed before it could."""
+    if cached_settings().get(ALL_SYNCHRONOUS_UNTIL, float("inf")) < time.time():
+        store.edit_settings(_end_all_synchronous)
+
+
+def _end_all_synchronous(settings: Any) -> None:
+    if settings.pop(ALL_SYNCHRONOUS_UNTIL, None) is not None:
+        settings.pop("synchronous_node_count", None)
+
+
+def _await_promotable(copy: str) -> None:
+    deadline = time.monotonic() + SYNCHRONIZE_SECONDS
+    while copy not in _promotable():
+        if time.monotonic() >= deadline:
+            raise Failure(f"{copy_title(copy)} has not caught up: see muster postgres status")
+        time.sleep(0.5)
+
+
+def _hand_over(name: str, primary: Any, standby: str) -> None:
     try:
         body = {"leader": name, "candidate": standby}
         call_patroni("POST", patroni_url(primary, "switchover"), body)

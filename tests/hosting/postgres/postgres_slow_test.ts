@@ -27,9 +27,9 @@ async function prove(scenarios: string): Promise<void> {
 }
 
 Deno.test(
-  "muster postgres reports a database that new clients cannot reach",
+  "muster postgres reports a database that new clients cannot reach, and switches to a named copy",
   options,
-  () => prove("lockout,exhausted-connections"),
+  () => prove("lockout,exhausted-connections,switchover-to"),
 );
 
 // The database defaults to serializable isolation, which prevents failovers under 0.6.0's scripts.

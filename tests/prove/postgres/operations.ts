@@ -16,6 +16,24 @@ export const OPERATIONS: Record<string, Scenario> = {
     assertEquals((await lab.settled()).primary.name, synchronous.name);
   },
 
+  /** A named target takes over, although Patroni promotes only a synchronous standby. */
+  async "switchover-to"(lab, { primary, asynchronous }) {
+    const switchover = "muster postgres switchover db";
+    assertMatch(await lab.run(`${switchover} nowhere`, 1), /has no copy on nowhere, only on/);
+    await lab.keepingPrimary(async () => {
+      assertMatch(await lab.run(`${switchover} ${primary.name}`), /is already on/);
+    });
+    await lab.run(`${switchover} ${asynchronous.name}`);
+    assertEquals((await lab.settled()).primary.name, asynchronous.name);
+    // This is what a killed command leaves, once its time is up.
+    await lab.run(
+      "muster exec db -- patronictl edit-config --force " +
+        "-s synchronous_node_count=2 -s muster_all_synchronous_until=1",
+    );
+    const settings = () => lab.run("muster exec db -- patronictl show-config");
+    await until("it is undone", async () => !/synchronous_node_count/.test(await settings()));
+  },
+
   /**
    * `postgres link` repairs a role's password, overwrites a different secret only with `--replace`,
    * and keeps applications out of each other's databases.

@@ -1,14 +1,9 @@
-import { primaryOf } from "../../../hosting/apps/copies/mod.ts";
-import { ClusterError } from "../../../base/core/mod.ts";
-import { CLUSTER_FLAG, timeoutOf } from "../../arguments/flag_values.ts";
+import { CLUSTER_FLAG } from "../../arguments/flag_values.ts";
 import type { Flag } from "../../arguments/flags.ts";
 import type { Command } from "../../command.ts";
-import { AppSession, awaitCopies, execCommand } from "../apps/mod.ts";
+import { execCommand } from "../apps/mod.ts";
 import { EXIT, UsageError } from "../../exit_code.ts";
-import { POSTGRES_SWITCHOVER_MS } from "../../limits.ts";
-import { jsonLine } from "../../terminal/mod.ts";
 import { copyCommand } from "./copy.ts";
-import { findDatabase, runAdmin, warnBeforeMove } from "./database.ts";
 import { create, update } from "./deploy.ts";
 import { dropCommand } from "./drop.ts";
 import { FLAGS } from "./flags.ts";
@@ -51,7 +46,7 @@ export const postgresCommand: Command = {
     copy: () => Promise.resolve(copyCommand),
     drop: () => Promise.resolve(dropCommand),
     restore: () => import("./restore.ts").then(({ restoreCommand }) => restoreCommand),
-    switchover: () => Promise.resolve(switchoverCommand),
+    switchover: () => import("./switchover.ts").then(({ switchoverCommand }) => switchoverCommand),
     set: () => Promise.resolve(setCommand),
     update: () => Promise.resolve(updateCommand),
   },
@@ -106,37 +101,10 @@ const shellCommand: Command = {
     const strict = isPrompt ? [] : ["--set=ON_ERROR_STOP=1"];
     return execCommand.run({
       ...args,
-      positionals: [name, ...psql, ...strict, ...given],
+      positionals: [`${name}/`, ...psql, ...strict, ...given],
       beforeDashes: 1,
       isOn: (flag) => flag === "tty" && isPrompt,
     }, context);
-  },
-};
-
-const switchoverCommand: Command = {
-  name: "postgres switchover",
-  summary: "make the synchronous standby the primary",
-  usage: ["postgres switchover DB [FLAGS]"],
-  flags: FLAGS,
-  details: "Open connections end, and writes pause for a few seconds.",
-  examples: [["muster postgres switchover db", "waits until all copies are ready again"]],
-  arguments: [1, 1],
-  async run(args, context) {
-    const [app = ""] = args.positionals;
-    const timeoutMs = timeoutOf(args) ?? POSTGRES_SWITCHOVER_MS;
-    const endAt = context.ports().clock.now() + timeoutMs;
-    await using session = await AppSession.open(args, context);
-    const { copies: before } = (await findDatabase(session, app)).replication;
-    warnBeforeMove(session, before);
-    const ignored = before.filter(({ isReady }) => !isReady).map(({ id }) => id);
-    await runAdmin(session, { app, words: ["switchover"], purpose: "switch over", timeoutMs });
-    const { copies, warnings } = await awaitCopies(session, context, app, { endAt, ignored });
-    if (primaryOf(copies)?.id === primaryOf(before)?.id) {
-      throw new ClusterError("FAILED", `The primary is unchanged: see muster logs ${app}`);
-    }
-    session.warn(warnings);
-    if (args.isOn("json")) context.output.out(jsonLine({ app, copies, warnings }));
-    return EXIT.done;
   },
 };
 

@@ -18,6 +18,7 @@
  * | loading a database                          | `load.ts`                            |
  * | moving a Compose service's data to a server | `moving/`                            |
  * | `set`                                       | `set.ts`                             |
+ * | `switchover`                                | `switchover.ts`                      |
  * | `restore`                                   | `restore.ts`                         |
  * | a server that replaces a Compose service    | `service/`                           |
  * | the flags that most commands share          | `flags.ts`                           |
