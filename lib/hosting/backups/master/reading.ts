@@ -1,4 +1,4 @@
-import type { AppRecord } from "../../apps/mod.ts";
+import { type AppRecord, releaseOf } from "../../apps/mod.ts";
 import { USER_POOL_TAG } from "../../apps/placement/mod.ts";
 import { userPoolAdvice } from "../../apps/protocol/mod.ts";
 import type { VolumeHost } from "../../apps/volumes/mod.ts";
@@ -121,13 +121,16 @@ export async function restoreVolume(
   return { run: runView(selection.run), member: target.name, warnings };
 }
 
-/** Warns if another release than the live one has written a volume's snapshot. */
-export function releaseWarnings(snapshot: Snapshot, { live }: AppRecord): string[] {
+/** Warns if a volume's snapshot is from another release, and the live one has migrations. */
+export function releaseWarnings(snapshot: Pick<Snapshot, "tags">, record: AppRecord): string[] {
   const release = taggedNumber(snapshot, "release");
-  if (release === 0 || live === null || release === live.release) return [];
-  return [
-    `The backup is from release ${release}, and ${live.release} is live: migrate has not run`,
-  ];
+  const live = releaseOf(record, record.live);
+  if (release === 0 || live === undefined || release === live.number) return [];
+  const { migrate, programs } = live.application;
+  const runOnce = Object.keys(programs).filter((name) => programs[name]?.["once"]);
+  return [...migrate === undefined ? [] : ["migrate"], ...runOnce].map((name) =>
+    `The backup is from release ${release}, and ${live.number} is live: ${name} has not run`
+  );
 }
 
 /**
