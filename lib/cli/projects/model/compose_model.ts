@@ -2,7 +2,7 @@
 import { isJsonObject, type JsonObject } from "../../../base/core/mod.ts";
 import { suggestion } from "../../../base/core/shapes/mod.ts";
 import { type Finding, optionLine, type Report, reporter } from "./findings.ts";
-import { entriesOf, fieldOf, objectOf, stringOf } from "./json_values.ts";
+import { entriesOf, fieldOf, objectOf, stringOf, stringsOf } from "./json_values.ts";
 import { classify, PROJECT_RULES, SERVICE_RULES } from "./key_rules.ts";
 import { parseSettings, type ServiceSettings } from "./service.ts";
 import { parseOptions, type ServiceOptions } from "./service_options.ts";
@@ -105,7 +105,7 @@ function parseService(name: string, parsed: ParsedProject, report: Report): Comp
   if (hasNoReplicas) report("fact", "deploy.replicas", "it has none, so it is not deployed");
   const state = entry === undefined || hasNoReplicas ? "disabled" : "deployed";
   const findings: Finding[] = [];
-  classify(written, SERVICE_RULES, reporter(findings, name));
+  classify(withoutImpliedDependencies(written), SERVICE_RULES, reporter(findings, name));
   return {
     ...settings,
     name,
@@ -117,6 +117,15 @@ function parseService(name: string, parsed: ParsedProject, report: Report): Comp
     fromVariables: parsed.fromVariables.get(name) ?? {},
     findings,
   };
+}
+
+/** The parser adds `depends_on` with `restart` for each link and each shared namespace. */
+function withoutImpliedDependencies(service: JsonObject): JsonObject {
+  const linked = stringsOf(service["links"]).map((link) => link.split(":")[0]);
+  const namespaces = ["cgroup", "ipc", "network_mode", "pid", "uts"].map((key) => service[key]);
+  const own = entriesOf(service["depends_on"])
+    .filter(([name]) => !linked.includes(name) && !namespaces.includes(`service:${name}`));
+  return { ...service, depends_on: Object.fromEntries(own) as JsonObject };
 }
 
 /** Returns `failover`, the one entry that is not a service's, unless a service has that name. */

@@ -41,3 +41,13 @@ for (const { name, one, other } of SYNONYMS) {
     assertNotEquals(modelOf(one), modelOf({}));
   });
 }
+
+Deno.test("depends_on.restart is reported only where the parser has not added it", () => {
+  const depends_on = { db: { condition: "service_started", restart: true } };
+  const reported = (more: JsonObject) =>
+    projectOf({ services: { web: { depends_on, ...more } } }).services
+      .flatMap(({ findings }) => findings).some(({ setting }) => setting === "depends_on.restart");
+  for (const more of [{}, { links: ["cache:db"] }]) assertEquals(reported(more), true);
+  const implying = [{ links: ["db"] }, { links: ["db:sql"] }, { network_mode: "service:db" }];
+  for (const more of implying) assertEquals(reported(more), false, JSON.stringify(more));
+});
