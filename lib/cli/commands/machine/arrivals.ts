@@ -1,6 +1,6 @@
 import type { Health } from "../../access/node_health.ts";
 import { formatBytes } from "../../terminal/mod.ts";
-import { MACHINE_PROGRESS_MS } from "./limits.ts";
+import { MACHINE_PROGRESS_MAX_MS, MACHINE_PROGRESS_MS } from "./limits.ts";
 import type { Session } from "./session.ts";
 
 /**
@@ -13,6 +13,7 @@ export function watchArrivals(session: Session, destination: string): (health: H
   // that has kept some layers has a smaller total, and so its own maximum.
   const furthest = new Map<string, number>();
   let printAt = clock.now();
+  let pauseMs = MACHINE_PROGRESS_MS;
   return ({ arrivals = [] }) => {
     const lines: string[] = [];
     for (const { app, step, bytes, totalBytes } of arrivals) {
@@ -23,7 +24,8 @@ export function watchArrivals(session: Session, destination: string): (health: H
     }
     if (lines.length === 0) return false;
     if (clock.now() >= printAt) {
-      printAt = clock.now() + MACHINE_PROGRESS_MS;
+      printAt = clock.now() + pauseMs;
+      pauseMs = Math.min(2 * pauseMs, MACHINE_PROGRESS_MAX_MS);
       session.say(lines.join("; "), { destination });
     }
     return true;

@@ -12,8 +12,10 @@ export const RESTORE_SECONDS = 540;
 export const MACHINE_TRANSFER_MS = 3_600_000;
 /** Milliseconds for a node to start, and again to become healthy, unless `--timeout` is given. */
 export const MACHINE_START_MS = 120_000;
-/** Milliseconds between lines on a host's images: enough to see movement, and few for a log. */
-export const MACHINE_PROGRESS_MS = 5_000;
+/** Milliseconds after the first line on a host's images. Each further pause is twice as long. */
+export const MACHINE_PROGRESS_MS = 30_000;
+/** The longest of those pauses, so that a long transfer still shows movement. */
+export const MACHINE_PROGRESS_MAX_MS = 300_000;
 /** Milliseconds for a drain, a boot or the catching up after it: firmware can take ten minutes. */
 export const MACHINE_BOOT_MS = 900_000;
 /** Milliseconds between logins to a booting host: `ufw limit` blocks the sixth within 30 s. */

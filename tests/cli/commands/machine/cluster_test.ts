@@ -112,8 +112,8 @@ async function awaitSlowHost(megabytesAt: (second: number) => number): Promise<s
 
 Deno.test("the wait for a host lasts while its images arrive, and shows their progress", async () => {
   const output = await awaitSlowHost((second) => second);
-  assertMatch(output, /^node2: receiving shop, 4\dM of 60M$.*^healthy$/ms);
-  assert(output.split("\n").length < 15, output);
+  assertMatch(output, /^node2: receiving shop, \d+M of 60M$.*^healthy$/ms);
+  assert(output.split("\n").length <= 4, output);
 });
 
 Deno.test("the wait for a host ends if its images stall, or keep starting again", async () => {
