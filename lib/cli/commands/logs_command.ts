@@ -3,6 +3,7 @@ import {
   type MemberProgram,
   programsNamed,
   type SilentMember,
+  splitWorker,
   UnknownProgram,
 } from "../../messaging/client/surveys/mod.ts";
 import { CALL_TIMEOUT_MS, type Millis, nearestOf } from "../../base/core/mod.ts";
@@ -122,7 +123,7 @@ interface Session {
 
 function wantedOf(given: string, args: ParsedArguments, context: CommandContext): Wanted {
   const now = context.ports().clock.wallTime();
-  const [, name = "", worker] = /^(.*?)(?:#(\d+))?$/.exec(given) ?? [];
+  const { name, worker } = splitWorker(given);
   const [since, until] = ["since", "until"].map((flag) => {
     const text = args.text(flag);
     return text === undefined
@@ -140,7 +141,7 @@ function wantedOf(given: string, args: ParsedArguments, context: CommandContext)
   return {
     name,
     node: args.text("node"),
-    filter: { worker: worker ? Number(worker) : undefined, since, until, grep, ignoreCase, run },
+    filter: { worker, since, until, grep, ignoreCase, run },
     isFiltered,
     lines: integerOf(args, "lines", 0, MOST_LINES) ?? (isFiltered ? undefined : LINES),
     follows,

@@ -32,7 +32,7 @@ export const whyCommand: Command = {
     const paint = paletteFor(output.isTerminal, output.columns);
     const text = await withClient(args, context, async (access) => {
       const { members } = readMembersView(await access.ask({ type: "members" }));
-      if (subject.includes("/") && !members.some(({ name }) => name === subject)) {
+      if (/[/#]/.test(subject) && !members.some(({ name }) => name === subject)) {
         const explanation = await explainProgram(access, subject);
         return args.isOn("json") ? jsonLine(explanation) : explanationText(explanation, paint);
       }

@@ -10,6 +10,7 @@ import {
   operateMembers,
   outcomesOf,
   type ProgramOperation,
+  splitWorker,
 } from "../../messaging/client/surveys/mod.ts";
 import { appWarnings, warningLine } from "./app_warnings.ts";
 import { silentLines } from "./silent_lines.ts";
@@ -55,7 +56,9 @@ export function operateProgram(
   operation: Exclude<ProgramOperation, { op: "reload-config" }>,
   done: string,
 ): Promise<ExitCode> {
-  const what = "group" in operation ? `group ${operation.group}` : operation.program;
+  const what = "group" in operation
+    ? `group ${operation.group}`
+    : splitWorker(operation.program).name;
   return operate(args, context, operation, ({ member: { name }, error }) => [
     `${name}: ${what} is ${error === null ? done : `not ${done}: ${error.message}`}`,
   ]);

@@ -6,6 +6,7 @@ import {
 import { ClusterError } from "../../base/core/mod.ts";
 import { suggestion } from "../../base/core/shapes/mod.ts";
 import type { ClusterAccess } from "../access/with_client.ts";
+import { findDeployedProgram } from "./program_name.ts";
 import { formatTable, type Paint, sanitize } from "../terminal/mod.ts";
 
 /** What `muster why APP/PROGRAM` shows. */
@@ -18,10 +19,12 @@ export interface ProgramExplanation extends PlacementView {
 
 /** Asks the master where `APP/PROGRAM` runs, and why. */
 export async function explainProgram(
-  { client, timeoutMs }: ClusterAccess,
-  name: string,
+  access: ClusterAccess,
+  text: string,
 ): Promise<ProgramExplanation> {
-  const [app = ""] = name.split("/");
+  const { client, timeoutMs } = access;
+  const { app, program } = await findDeployedProgram(access, text);
+  const name = `${app}/${program}`;
   const { live, members, placement, risks } = await APPLICATIONS.call(
     { op: "show", app },
     (service, body) => client.call({ service, body, timeoutMs }),
@@ -36,7 +39,7 @@ export async function explainProgram(
   const found = placement[names.indexOf(name)];
   if (found === undefined) {
     // Only programs with `once` are among the members' programs without having a placement.
-    if (members.some(({ programs }) => programs.includes(name.slice(app.length + 1)))) {
+    if (members.some(({ programs }) => programs.includes(program))) {
       const reason = `${name} has "once", so it runs only in a deploy: see muster logs ${name}`;
       throw new ClusterError("BAD_REQUEST", reason);
     }

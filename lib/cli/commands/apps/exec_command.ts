@@ -6,9 +6,10 @@ import {
   type ExecResult,
   type ExecStarted,
 } from "../../../hosting/apps/protocol/mod.ts";
-import { ClusterError, diskMessageOf, OUTCOME_UNKNOWN } from "../../../base/core/mod.ts";
+import { ClusterError, diskMessageOf, isInDoubt, OUTCOME_UNKNOWN } from "../../../base/core/mod.ts";
 import { openStream, type Stream } from "../../../base/streams/mod.ts";
-import { withClient } from "../../access/with_client.ts";
+import { clusterPrograms, splitWorker } from "../../../messaging/client/surveys/mod.ts";
+import { type ClusterAccess, withClient } from "../../access/with_client.ts";
 import { CLUSTER_FLAG, integerOf, JSON_FLAG } from "../../arguments/flag_values.ts";
 import { hasFlag, type ParsedArguments } from "../../arguments/flags.ts";
 import type { Command } from "../../command.ts";
@@ -16,6 +17,7 @@ import type { CommandContext } from "../../context.ts";
 import { UsageError } from "../../exit_code.ts";
 import { reportError } from "../../output/error_report.ts";
 import { exitCodeOfSignal } from "../../process/mod.ts";
+import { type DeployedProgram, deployedProgramIn } from "../../programs/program_name.ts";
 import { jsonLine, sanitize, type StandardStreams } from "../../terminal/mod.ts";
 
 /** The exit code of a program whose reader has gone: 128 plus SIGPIPE. */
@@ -28,15 +30,15 @@ export const execCommand: Command = {
   name: "exec",
   summary: "run a command in an application's live release",
   usage: [
-    "exec APP [--program PROGRAM] [--node NODE] [--tty] [--detach] -- CMD [ARGUMENTS]",
-    "exec APP --worker [--program PROGRAM] [--index N] [--user USER] -- CMD [ARGUMENTS]",
+    "exec APP[/PROGRAM] [--node NODE] [--tty] [--detach] -- CMD [ARGUMENTS]",
+    "exec APP[/PROGRAM[#N]] --worker [--user USER] -- CMD [ARGUMENTS]",
     "exec APP --node NODE --stop RUN",
   ],
   flags: [
     {
       name: "program",
       value: "PROGRAM",
-      summary: "use this program's directory, variables, secrets and rights",
+      summary: "use this program's directory, variables, secrets and rights, as APP/PROGRAM does",
     },
     {
       name: "worker",
@@ -82,24 +84,56 @@ export const execCommand: Command = {
     const streams = context.standardStreams?.();
     if (streams === undefined) throw new ClusterError("NOT_SUPPORTED", "No standard streams here");
     const request = requestOf(args, context, streams);
-    return await withClient(args, context, async ({ client }) => {
-      // A shell may be idle for hours. The connections notice a peer that has gone silent.
-      const open = (options: object) =>
-        EXEC_SERVICE.call(request, (service, body) => client.call({ service, body, ...options }));
-      await using stream: ExecStream = openStream({ idleMs: 0 }, open);
-      return await attend(stream, request, streams, context, args.isOn("json"));
+    return await withClient(args, context, async (access) => {
+      const send = async (request: ExecRequest): Promise<number> => {
+        const open = (options: object) =>
+          EXEC_SERVICE.call(
+            request,
+            (service, body) => access.client.call({ service, body, ...options }),
+          );
+        // A shell may be idle for hours. The connections notice a peer that has gone silent.
+        await using stream: ExecStream = openStream({ idleMs: 0 }, open);
+        return await attend(stream, request, streams, context, args.isOn("json"));
+      };
+      try {
+        return await send(request);
+      } catch (error) {
+        if (args.positionals[0]?.includes("/")) throw error;
+        const meant = await programInstead(access, request, error);
+        return await send({ ...request, ...meant });
+      }
     }, {});
   },
 };
 
 type ExecStream = Stream<ExecOutput, ExecResult>;
 
+/**
+ * Takes a name that is no application's for a program's, as `muster logs` does. Rethrows `error` if
+ * the command may have started, or no other application's program has that name.
+ */
+async function programInstead(
+  access: ClusterAccess,
+  { app: name, program }: ExecRequest,
+  error: unknown,
+): Promise<DeployedProgram> {
+  const isUnknown = error instanceof ClusterError && error.code === "APP_NOT_FOUND";
+  if (!isUnknown || isInDoubt(error) || program !== undefined) throw error;
+  const running = await clusterPrograms(access).catch(() => Promise.reject(error));
+  const isApp = running.programs.some(({ app }) => app === name);
+  const isProgram = running.programs.some(({ program }) => program.split("/").at(-1) === name);
+  if (isApp || !isProgram) throw error;
+  return deployedProgramIn(running, name);
+}
+
 function requestOf(
   args: ParsedArguments,
   { environment }: CommandContext,
   streams: StandardStreams,
 ): ExecRequest {
-  const [app = "", ...command] = args.positionals;
+  const [text = "", ...command] = args.positionals;
+  const { name, worker } = splitWorker(text);
+  const [, app = "", named] = /^([^/]*)\/?(.+)?$/.exec(name) ?? [];
   // `muster run` sets MUSTER_NODE for its program, with another meaning.
   const flag = (name: string) => hasFlag(args, name) ? args.text(name) : undefined;
   const [member, stop] = [flag("node"), flag("stop")];
@@ -111,20 +145,17 @@ function requestOf(
   if (args.beforeDashes !== 1 || !command[0]) {
     throw new UsageError('Expected an application, "--" and a command: muster exec APP -- CMD');
   }
-  if (app.includes("/")) {
-    const [name, program] = app.split("/");
-    throw new UsageError(`Name the program separately: muster exec ${name} --program ${program}`);
-  }
+  const program = flag("program") ?? named;
+  if (program !== (named ?? program)) throw new UsageError(`--program contradicts ${text}`);
   const [hasTerminal, detach] = [args.isOn("tty"), args.isOn("detach")];
   if (hasTerminal && detach) throw new UsageError("A detached command cannot have a terminal");
   const user = ["USER", "USERNAME", "LOGNAME"].map((each) => environment(each)).find(Boolean);
-  const program = flag("program");
   const term = /^[\w.+-]{1,64}$/.exec(environment("TERM") ?? "")?.[0] ?? "xterm";
   return {
     app,
     command,
     ...program !== undefined && { program },
-    ...workerOf(args),
+    ...workerOf(args, worker),
     ...member !== undefined && { member },
     detach,
     ...user && { user: sanitize(user).slice(0, 128) },
@@ -132,12 +163,15 @@ function requestOf(
   };
 }
 
-function workerOf(args: ParsedArguments): Pick<ExecRequest, "worker"> {
-  const number = integerOf(args, "index", 1);
+/** `named` is the number in the program's name, which matters only with `--worker`. */
+function workerOf(args: ParsedArguments, named: number | undefined): Pick<ExecRequest, "worker"> {
+  const index = integerOf(args, "index", 1);
+  const number = index ?? named;
+  if (number !== (named ?? number)) throw new UsageError(`--index contradicts #${named}`);
   const user = args.text("user");
-  const worker = { ...number && { number }, ...user !== undefined && { user } };
+  const worker = { ...number !== undefined && { number }, ...user !== undefined && { user } };
   if (args.isOn("worker")) return { worker };
-  if ((number ?? user) === undefined) return {};
+  if ((index ?? user) === undefined) return {};
   throw new UsageError("--index and --user apply only with --worker");
 }
 

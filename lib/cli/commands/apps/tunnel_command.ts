@@ -20,6 +20,7 @@ import { hasFlag } from "../../arguments/flags.ts";
 import type { Command } from "../../command.ts";
 import { EXIT, UsageError } from "../../exit_code.ts";
 import { reportError } from "../../output/error_report.ts";
+import { findDeployedProgram } from "../../programs/program_name.ts";
 import { jsonLine, sanitize } from "../../terminal/mod.ts";
 
 const HOST = "127.0.0.1";
@@ -52,11 +53,7 @@ export const tunnelCommand: Command = {
   ],
   arguments: [1, 2],
   async run(args, context) {
-    const [name = "", given] = args.positionals;
-    const [, app, program] = /^([^/]+)\/(.+)$/.exec(name) ?? [];
-    if (app === undefined || program === undefined) {
-      throw new UsageError(`Expected APP/PROGRAM, like db/postgres, not "${sanitize(name)}"`);
-    }
+    const [text = "", given] = args.positionals;
     if (given !== undefined && !(/^\d+$/.test(given) && Number(given) <= 65_535)) {
       throw new UsageError(`Expected a port from 0 to 65535, not "${sanitize(given)}"`);
     }
@@ -67,7 +64,10 @@ export const tunnelCommand: Command = {
     // `muster run` sets MUSTER_NODE for its program, with another meaning.
     const member = hasFlag(args, "node") ? args.text("node") : undefined;
     const isJson = args.isOn("json");
-    return await withClient(args, context, async ({ client }) => {
+    return await withClient(args, context, async (access) => {
+      const { client } = access;
+      const { app, program } = await findDeployedProgram(access, text);
+      const name = `${app}/${program}`;
       const over = new AbortController();
       const open = (tunnel: "find" | "connect"): TunnelStream => {
         const body = {

@@ -65,6 +65,12 @@ export async function askServing<Request extends { readonly op: string }>(
   return isJsonObject(answer) ? answer : {};
 }
 
+/** Takes apart a name as `muster ps` prints it, like `shop/web#2`. The number is optional. */
+export function splitWorker(text: string): { name: string; worker: number | undefined } {
+  const [, name = text, worker] = /^(.+)#(\d+)$/.exec(text) ?? [];
+  return { name, worker: worker === undefined ? undefined : Number(worker) };
+}
+
 /** Characters of an unknown name that an error quotes. */
 const QUOTED = 256;
 

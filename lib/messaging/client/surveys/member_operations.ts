@@ -20,6 +20,7 @@ import {
   type MemberProgram,
   programsNamed,
   programsOfGroup,
+  splitWorker,
 } from "./cluster_programs.ts";
 import { awaitCopies } from "./copy_states.ts";
 import { ASKED_BEFORE_CHANGE_MS, ASKED_BEFORE_CHANGE_PERCENT, ASKED_MS } from "./limits.ts";
@@ -169,7 +170,7 @@ function targetsOf(
 ): Map<string, MemberProgram> | undefined {
   if (operation.op === "reload-config" && node !== undefined) return undefined;
   const programs = "program" in operation
-    ? programsNamed(found, operation.program, node)
+    ? instancesFor(operation, found, node)
     : "group" in operation
     ? programsOfGroup(found, operation.group)
     // A file lists at least one program, so the other members have none.
@@ -177,14 +178,30 @@ function targetsOf(
   return new Map(programs.map((program) => [program.member.id, program]));
 }
 
+/** Operations apply to whole programs, so a worker's name must not stop other workers. */
+function instancesFor(
+  { op, program }: { readonly op: string; readonly program: string },
+  found: ClusterPrograms,
+  node: string | undefined,
+): readonly MemberProgram[] {
+  const { name, worker } = splitWorker(program);
+  const instances = programsNamed(found, name, node);
+  const hasOthers = worker !== undefined &&
+    instances.some(({ workers }) => workers.some((each) => each.worker !== worker));
+  if (!hasOthers || (op !== "stop" && op !== "restart")) return instances;
+  const reason = `Cannot ${op} one of several workers: muster ${op} ${name} applies to all of them`;
+  throw new ClusterError("BAD_REQUEST", reason);
+}
+
 /** With the application and the full name, the right `deploy:APP` suffices. */
 function scoped(
   operation: ProgramOperation,
   target: MemberProgram | undefined,
 ): ProgramOperation & { app?: string } {
-  if (target?.app === undefined) return operation;
+  if (target === undefined || operation.op === "reload-config") return operation;
   const { app, program, group } = target;
-  return { ...operation, app, ..."group" in operation ? { group: group as string } : { program } };
+  const name = "group" in operation ? { group: group as string } : { program };
+  return { ...operation, ...name, ...app !== undefined && { app } };
 }
 
 async function send(access: SurveyAccess, to: AskedMember, operation: ProgramOperation) {

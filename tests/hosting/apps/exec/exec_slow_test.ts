@@ -175,6 +175,18 @@ Deno.test(
         );
       });
 
+      await t.step("a program can be named as muster ps prints it", async () => {
+        const who = async (...words: string[]) => {
+          const line = ["exec", ...words, ...shop.access, "--", "printenv", "WHO"];
+          const { code, out, err } = await runProgram(MAIN, ...line);
+          return `${code} ${out}${err}`.trim();
+        };
+        assertEquals(await who("shop/"), "0 shop");
+        assertEquals(await who("shop/report#1"), "0 report");
+        assertMatch(await who("shop/report", "--program", "web"), /^2 .*--program contradicts/);
+        assertMatch(await who("shop/report#1", "--worker", "--index", "2"), /^2 .*contradicts #1/);
+      });
+
       await t.step("only an admin may, and the command has the program's rights", async () => {
         assertMatch(await exec("true", [], await shop.newToken("--role", "operator")), /^4 /);
         const muster = `${Deno.execPath()} run -qA ${MAIN}`;

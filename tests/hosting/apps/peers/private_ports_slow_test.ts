@@ -128,10 +128,25 @@ Deno.test(
         await pair.muster("undeploy db", "which is used by shop");
       });
 
+      await t.step("commands accept a program's name as muster ps prints it", async () => {
+        assertStringIncludes(await pair.muster("ps"), "db/echo#1");
+        assertStringIncludes(await pair.muster("why db/echo#1"), "db/echo");
+        assertStringIncludes(await pair.muster("start db/echo#1"), "db/echo is started");
+        await pair.muster("stop db/echo#2", "muster stop db/echo applies to all of them");
+        const main = await installedMain();
+        const exec = (name: string) =>
+          runProgram(main, "exec", name, ...pair.access, "--", "printenv", "MUSTER_APP");
+        for (const name of ["db/echo#1", "echo#1", "echo"]) {
+          const { out, err } = await exec(name);
+          assertEquals((out + err).trim(), "db", name);
+        }
+        for (const name of ["echo/", "nothing"]) assertEquals((await exec(name)).code, 1, name);
+      });
+
       await t.step("a tunnel carries it, for those who may run commands", async () => {
         await pair.muster("tunnel shop/jobs", 'is not a program with "tcp"');
         const local = freePort();
-        const tunnel = startProgram(["tunnel", "db/echo", `${local}`, ...pair.access]);
+        const tunnel = startProgram(["tunnel", "echo#1", `${local}`, ...pair.access]);
         await tunnel.line(/db\/echo is at 127/);
         const [idle, text] = [await dial("127.0.0.1", local), "0123456789".repeat(300_000)];
         assert(await exchange(await dial("127.0.0.1", local), text) === `${text}@${ADA}`);
