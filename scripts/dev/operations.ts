@@ -19,7 +19,7 @@ const TOP = new URL("../../", import.meta.url);
 
 /** The operations for which the console has a control. */
 const CONSOLE_OPERATIONS: readonly QueueOp[] = [
-  ...["job", "peek", "cancel", "retry", "purge", "pause", "resume"] as const,
+  ...["job", "cancel", "retry", "purge", "pause", "resume"] as const,
   ...["put", "signal", "rerun"] as const,
   ...["schedule-run", "schedule-pause", "schedule-resume"] as const,
 ];

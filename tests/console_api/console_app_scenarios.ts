@@ -59,8 +59,19 @@ export const APP_SCENARIOS: Record<string, (page: Page, access: Access) => Promi
     assertEquals([...await numbers(), ...newer], Array.from({ length: 400 }, (_, at) => at + 1));
     await page.getByLabel("Time range").selectOption("custom");
     await page.getByLabel("To", { exact: true }).fill("2020-01-01T00:00");
+    await page.getByLabel("Search for text").fill("line 7");
     await click(page, "Search");
     await shows(page, "Logs", "No line matches");
+
+    // The URL has the whole search.
+    await page.reload();
+    await shows(page, "Logs", "No line matches");
+    const fields = ["Search for text", "Program", "To"]
+      .map((label) => page.getByLabel(label, { exact: true }).inputValue());
+    assertEquals(await Promise.all(fields), ["line 7", "install", "2020-01-01T00:00"]);
+    await page.goto(page.url().replace(/\?[^#]*$/, "?grep=line+400"));
+    await shows(page, "Logs", "line 400.");
+    assertEquals(await page.getByLabel("Search for text").inputValue(), "line 400");
   },
 
   async "a failed cron run shows its output, and needs attention"(page, { url }) {
@@ -173,7 +184,7 @@ export const APP_SCENARIOS: Record<string, (page: Page, access: Access) => Promi
       await page.locator('.tabs [aria-current="true"]', { hasText: name }).waitFor();
       await page.getByText("the operate right").waitFor();
       const withheld = page.locator(
-        ".view :is(button, pre, .log, .notice):not(.ranges *, .pager *)",
+        ".view :is(button, pre, .log, .notice):not(.ranges *, .pager *, [aria-disabled=true])",
       );
       assertEquals(await withheld.count(), 0, name);
     }

@@ -210,6 +210,50 @@ export const SCENARIOS: Record<string, (page: Page, node: Node) => Promise<void>
     assertEquals((await queue.show()).counts.ready, 0);
   },
 
+  async "a refused form stays open, with what was typed and the reason"(page, node) {
+    await node.queue("tiny").create();
+    await follow(page, "Queues");
+    await follow(page, "tiny");
+    await click(page, "Add job");
+    const dialog = page.getByRole("dialog");
+    const body = '{"typed":"with care"}';
+    await page.getByLabel("Body (JSON)").fill(body);
+    await page.getByLabel("Ordering key").fill("k".repeat(2_000));
+    await dialog.getByRole("button", { name: "Add job" }).click();
+    await dialog.getByRole("alert").getByText(/Add job failed.*key/).waitFor();
+    assertEquals(await page.getByLabel("Body (JSON)").inputValue(), body);
+    await page.getByLabel("Ordering key").fill("k");
+    await page.keyboard.press("Enter");
+    await shows(page, "Body", "with care");
+  },
+
+  async "a long name leaves room for the other columns"(page, node) {
+    const name = "long".repeat(60);
+    await node.kv.put(name, "its value");
+    await using _lock = await node.lock(name);
+    for (const [section, text] of [["#state", "its value"], ["#locks", "ada"]] as const) {
+      await page.goto(new URL(section, page.url()).href);
+      for (const width of [390, 1_200]) {
+        await page.setViewportSize({ width, height: 800 });
+        const cell = page.getByRole("row", { name }).getByText(text).first();
+        const box = await cell.boundingBox();
+        assert(box !== null && box.x + box.width <= width, `${section}: ${JSON.stringify(box)}`);
+      }
+    }
+  },
+
+  async "every filter is in the URL"(page) {
+    const text = "a/b? &c=#%";
+    for (const section of ["Members", "Services", "Queues", "Keys", "Activity"]) {
+      await follow(page, section);
+      await page.getByRole("heading", { name: section, exact: true }).first().waitFor();
+      assertEquals(await page.getByRole("searchbox").inputValue(), "", section);
+      await page.getByRole("searchbox").pressSequentially(text);
+      await page.reload();
+      assertEquals(await page.getByRole("searchbox").inputValue(), text, section);
+    }
+  },
+
   async "tail a topic"(page, node) {
     await follow(page, "Topics");
     await page.getByLabel("Topic or pattern").fill("orders.>");

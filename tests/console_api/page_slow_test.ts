@@ -2,7 +2,7 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { parseAddress } from "../../lib/base/core/mod.ts";
 import { systemPorts } from "../../lib/base/io/mod.ts";
-import { join } from "../../lib/mod.ts";
+import { connect, join } from "../../lib/mod.ts";
 import { startNode } from "../../lib/node/mod.ts";
 import { NOBODY, run, startProgram } from "../support/cli_harness.ts";
 import { BROWSER, picture } from "../support/browser.ts";
@@ -265,6 +265,7 @@ async function logsIn(browser: Browser): Promise<void> {
     await page.getByLabel(/This cluster is secured/).fill(`${token.slice(0, -4)}0000`);
     await page.keyboard.press("Enter");
     await page.getByRole("alert").filter({ hasText: /./ }).waitFor();
+    assertMatch(await page.getByLabel(/This cluster is secured/).inputValue(), /0000$/);
     await page.getByLabel(/This cluster is secured/).fill(token);
     await page.keyboard.press("Enter");
     await page.getByRole("heading", { name: /^The only member is alive/ }).waitFor();
@@ -289,16 +290,38 @@ async function logsIn(browser: Browser): Promise<void> {
     await page.getByRole("button", { name: "Sign out" }).click();
     await page.getByLabel(/This cluster is secured/).fill(reader);
     await page.keyboard.press("Enter");
-    for (
-      const [route, text] of [["queues/mail", "consume:mail"], ["schedules", "daily"], [
-        "services/copy",
-        "copy#1",
-      ]] as const
-    ) {
+    const refusals = [
+      { route: "queues/mail", button: "Add job", right: "enqueue:mail" },
+      { route: "queues/mail", button: "Purge", right: "operate" },
+      { route: "schedules", button: "Run now", right: "operate" },
+      { route: "services/copy", button: "Restart", right: "operate" },
+    ];
+    for (const { route, button, right } of refusals) {
       await page.goto(`${url}#${route}`);
-      await page.getByText(text).waitFor();
-      assertEquals(await page.locator("main button:not(.ranges *)").count(), 0, route);
+      await page.getByRole("button", { name: button, disabled: true }).click({ force: true });
+      await page.getByRole("status").getByText(`${button} needs the right ${right}`).waitFor();
+      const usable = page.locator("dialog, main button:not(.ranges *, [aria-disabled=true])");
+      assertEquals(await usable.count(), 0, route);
+      await page.getByRole("button", { name: "Dismiss" }).click();
     }
+    await page.getByText("needs the right call:copy").waitFor();
+    await page.goto(`${url}#security`);
+    await page.getByText("need the admin right").waitFor();
+
+    await using client = await connect({ clusterip: [address], token });
+    await client.queue("cards").create({ attempts: 1 });
+    await using worker = client.queue("cards").work(() => Promise.reject(new Error("declined")));
+    await client.queue("cards").put("4111-1111");
+    await page.getByRole("button", { name: "Sign out" }).click();
+    const operator = (await run(["token", "create", "--role", "operator", ...admin])).out;
+    await page.getByLabel(/This cluster is secured/).fill(operator);
+    await page.keyboard.press("Enter");
+    await page.goto(`${url}#queues/cards/dead`);
+    const dead = page.getByRole("row").filter({ hasText: "declined" });
+    await dead.getByRole("button", { name: "Delete", disabled: false }).waitFor();
+    assertEquals(await dead.getByRole("link").count(), 0, "the job's page would be refused");
+    assert(!(await page.content()).includes("4111-1111"));
+    await worker[Symbol.asyncDispose]();
     await page.close();
 
     const requests: [string, string, object?][] = [
@@ -369,7 +392,8 @@ function rollsBack(t: Deno.TestContext, browser: Browser): Promise<void> {
     await page.getByRole("link", { name: failure }).click();
     await release(MARKUP).getByText("grace").waitFor();
     await rollout.getByText("needs the operate right").waitFor();
-    assertEquals(await page.locator("main button, main pre").count(), 0);
+    await page.getByTitle("Roll back needs the right deploy:shop").waitFor();
+    assertEquals(await page.locator("main :is(button, pre):not([aria-disabled=true])").count(), 0);
 
     await page.getByRole("button", { name: "Sign out" }).click();
     await signIn(admin);
@@ -417,8 +441,8 @@ async function solvesProblems(t: Deno.TestContext, browser: Browser): Promise<vo
   for (const [name, scenario] of Object.entries(SCENARIOS)) {
     await t.step(name, () => scenario(page, node.ada));
   }
-  // The browser reports a service without routes, and a program without a service.
-  assertEquals(errors.filter((error) => !error.includes("404")), []);
+  // The browser reports a service without routes, a program without a service, and a refused job.
+  assertEquals(errors.filter((error) => !/status of 40[04]/.test(error)), []);
 }
 
 async function refusesOtherOrigins(browser: Browser): Promise<void> {

@@ -22,6 +22,7 @@ const TOAST_MS = 10_000;
  * @property {(values: string[]) => string} command The equivalent CLI command.
  * @property {(values: string[], progress: (text: string) => void) => Promise<string>} run Resolves
  * with a description of what it did.
+ * @property {string} lacks The rights that the token lacks for it; empty if it is allowed.
  * @property {string} [confirm] The consequences, if the action needs confirmation.
  * @property {boolean} [isDestructive]
  * @property {Input[]} [inputs] The values that the dialog asks for.
@@ -29,13 +30,18 @@ const TOAST_MS = 10_000;
 
 /** @param {Action} action */
 export function actionButton(action) {
+  const command = action.command(initialValues(action));
+  const refusal = action.lacks && `${action.label} needs the right ${action.lacks}`;
   return h("button", {
     class: action.isDestructive ? "danger" : "",
-    title: action.command(initialValues(action)),
+    title: refusal || command,
+    // Unlike `disabled`, this lets a keyboard or a touch screen ask for the reason.
+    "aria-disabled": refusal !== "",
     onClick(/** @type {MouseEvent} */ { detail: clicks }) {
       // A double click must not run a schedule twice, or retry the job that moved up a row.
       if (clicks > 1) return;
-      if (action.confirm) update({ pending: action });
+      if (refusal) update({ toast: { tone: "doubtful", text: refusal, command } });
+      else if (action.confirm) update({ pending: action });
       else void perform(action, []);
     },
   }, action.label);
@@ -47,6 +53,8 @@ function initialValues({ inputs = [] }) {
 }
 
 /**
+ * Runs an action and shows its outcome. Resolves with the text of its failure, or else an empty one.
+ *
  * @param {Action} action
  * @param {string[]} values
  */
@@ -55,6 +63,7 @@ async function perform(action, values) {
   const show = (/** @type {string} */ text, tone = "accent") =>
     update({ toast: { tone, text, command } });
   show(`${action.label}…`);
+  let failure = "";
   try {
     show(await action.run(values, show), "good");
     const { toast } = store;
@@ -62,9 +71,11 @@ async function perform(action, values) {
   } catch (thrown) {
     const { code, status, message } = ApiError.from(thrown);
     const outcome = code === "" || status === 504 ? "may or may not have taken effect" : "failed";
-    show(`${action.label} ${outcome}. ${message}`, "bad");
+    failure = `${action.label} ${outcome}. ${message}`;
+    show(failure, "bad");
   }
   update({ changes: store.changes + 1 });
+  return failure;
 }
 
 /** @param {string} text */
@@ -109,9 +120,16 @@ export function Confirmation({ action }) {
   const values = typed.map((value) => value.trim());
   useLayoutEffect(() => ref.current?.showModal(), []);
   const close = () => ref.current?.close();
-  const submit = () => {
-    close();
-    void perform(action, values);
+  const [{ isBusy, failure }, setAttempt] = useState({ isBusy: false, failure: "" });
+  const submit = async () => {
+    if (isBusy) return;
+    // A dialog with fields stays open until the action has succeeded, so that they are not lost.
+    if (inputs.length === 0) close();
+    setAttempt({ isBusy: true, failure: "" });
+    const failure = await perform(action, values);
+    if (failure === "" || !ref.current?.open) return close();
+    setAttempt({ isBusy: false, failure });
+    update({ toast: null });
   };
   return h(
     "dialog",
@@ -124,10 +142,14 @@ export function Confirmation({ action }) {
         field(input, typed[at] ?? "", (value) => setTyped((old) => old.with(at, value)))
       ),
       h("code", { class: "command" }, action.command(values)),
+      h("p", { class: "notice bad", role: "alert" }, failure),
       box(
         "actions",
         h("button", { type: "button", onClick: close }, "Back"),
-        h("button", { class: isDestructive ? "primary danger" : "primary" }, label),
+        h("button", {
+          class: isDestructive ? "primary danger" : "primary",
+          "aria-disabled": isBusy,
+        }, label),
       ),
     ),
   );

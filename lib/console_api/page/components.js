@@ -2,6 +2,7 @@
 import { url } from "./api.js";
 import { NONE, relative, timestamp } from "./format.js";
 import { h } from "./libraries.js";
+import { currentFilter, setFilter } from "./store.js";
 
 /** @import { Query } from "./api.js" */
 /** @import { Content } from "./libraries.js" */
@@ -166,7 +167,12 @@ export function table(rows, columns, whenEmpty, keyOf) {
   if (rows.length === 0) return box("empty", whenEmpty);
   const head = columns.map(([title, , style]) => h("th", { class: style }, title));
   const body = rows.map((row) => {
-    const cells = columns.map(([, cell, style]) => h("td", { class: style }, cell(row) ?? NONE));
+    const cells = columns.map(([title, cell, style]) => {
+      const content = cell(row) ?? NONE;
+      // Any name can be long enough to push the other columns off the page.
+      const isBounded = title !== "" && (style ?? "wide") === "wide";
+      return h("td", { class: style }, isBounded ? box("bounded", content) : content);
+    });
     return h("tr", { key: keyOf?.(row) }, cells);
   });
   return box(
@@ -213,15 +219,21 @@ export function hint(text, command) {
 }
 
 /**
+ * The search field of a view, and its text, which is kept in the URL.
+ *
  * @param {string} label
- * @param {string} value
- * @param {(value: string) => void} onChange
+ * @param {string} [name] The parameter in the URL.
+ * @param {() => void} [onChange]
+ * @returns {[text: string, field: Content]}
  */
-export function search(label, value, onChange) {
+export function search(label, name = "filter", onChange) {
+  const value = currentFilter().get(name) ?? "";
   const onInput = (/** @type {Event} */ { target }) => {
-    if (target instanceof HTMLInputElement) onChange(target.value);
+    onChange?.();
+    if (target instanceof HTMLInputElement) setFilter({ [name]: target.value });
   };
-  return h("input", { type: "search", "aria-label": label, placeholder: label, value, onInput });
+  const props = { type: "search", "aria-label": label, placeholder: label, value, onInput };
+  return [value, h("input", props)];
 }
 
 /**

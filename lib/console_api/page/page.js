@@ -49,7 +49,7 @@ function Route({ route: [section, name, tab, id] }) {
     case "members":
       return name ? h(Member, { name }) : h(Members, null);
     case "apps":
-      return name ? h(Application, { name, tab, filter: id }) : h(Applications, null);
+      return name ? h(Application, { name, tab }) : h(Applications, null);
     case "databases":
       return h(Databases, { name });
     case "backups":
@@ -132,7 +132,7 @@ function Console({ route }) {
       h("p", { id: "loss", class: "notice bad", role: "alert" }, outage),
       health && (route[0] === "now" || health.level !== "good") &&
         h(Banner, { health }),
-      session && h(Route, { key: viewOf(route), route }),
+      session && h(Route, { key: `${viewOf(route)} ${store.visits}`, route }),
     ),
     pending && h(Confirmation, { action: pending }),
     h(Toast, null),
@@ -142,7 +142,7 @@ function Console({ route }) {
 /** @param {string} href */
 function routeOf(href) {
   try {
-    return (new URL(href).hash.slice(1) || "now").split("/").map(decodeURIComponent);
+    return (new URL(href).hash.slice(1).split("?")[0] || "now").split("/").map(decodeURIComponent);
   } catch {
     return [];
   }
@@ -173,7 +173,8 @@ function draw() {
 addEventListener("hashchange", ({ oldURL, newURL }) => {
   const pasted = takeCode();
   if (pasted) void redeem(pasted).then(() => store.login?.retry());
-  update({ pending: null });
+  const hasFilter = [oldURL, newURL].some((href) => new URL(href).hash.includes("?"));
+  update({ pending: null, visits: store.visits + Number(hasFilter) });
   if (viewOf(routeOf(oldURL)) === viewOf(routeOf(newURL))) return;
   focusMain();
   scrollTo(0, 0);

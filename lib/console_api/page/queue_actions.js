@@ -3,7 +3,7 @@ import { actionButton } from "./actions.js";
 import { post, request, url } from "./api.js";
 import { cli, number, plural } from "./format.js";
 import { RIGHTS } from "./queue_rights.js";
-import { may } from "./store.js";
+import { lacking } from "./store.js";
 
 /** @import { BulkResult, JobInfo } from "../../messaging/queues/protocol/mod.ts" */
 /** @import { BriefReport } from "../job_report.ts" */
@@ -12,13 +12,13 @@ import { may } from "./store.js";
 const BATCH = 1_000;
 
 /**
- * Whether the token may run an operation.
+ * The rights that the token lacks for an operation; empty if it may run it.
  *
  * @param {keyof typeof RIGHTS} op
  * @param {string} [queue]
  */
-export function mayRun(op, queue) {
-  return RIGHTS[op].some((right) => may(right, right === "operate" ? undefined : queue));
+export function lackingFor(op, queue) {
+  return lacking(RIGHTS[op], queue);
 }
 
 /**
@@ -30,22 +30,25 @@ export function jobActions(queue, { id, state }) {
     const { count } = await post(url`queues/${queue}/${op}`, { ids: [id] });
     return count > 0 ? `${verb} job ${id}` : `Job ${id} is no longer ${state}`;
   };
-  return (mayRun("retry", queue) || mayRun("cancel", queue)) && [
+  return [
     (state === "dead" || state === "delayed") && actionButton({
       label: "Retry",
+      lacks: lackingFor("retry", queue),
       command: () => cli("queue", "retry", queue, id),
       run: () => change("retry", "Retried"),
     }),
     ["ready", "delayed", "waiting", "running"].includes(state) && actionButton({
       label: "Cancel job",
+      lacks: lackingFor("cancel", queue),
       isDestructive: true,
       confirm: `Job ${id} will not finish. If it is running, its worker is told to stop. ` +
         "If it has a step or wait, it runs once more to compensate. Its children are cancelled too.",
       command: () => cli("queue", "cancel", queue, id),
       run: () => cancel(queue, id, false),
     }),
-    state === "dead" && mayRun("purge", queue) && actionButton({
+    state === "dead" && actionButton({
       label: "Delete",
+      lacks: lackingFor("purge", queue),
       isDestructive: true,
       confirm: `This deletes job ${id}. It cannot be undone.`,
       command: () => cli("queue", "purge", queue, id),
@@ -83,8 +86,9 @@ export function workflowActions(queue, job) {
   );
   const hasRun = !["ready", "delayed"].includes(state) || steps.length > 0;
   return [
-    !isFinished && mayRun("signal", queue) && actionButton({
+    !isFinished && actionButton({
       label: "Signal",
+      lacks: lackingFor("signal", queue),
       confirm: `The signal stays in the mailbox of job ${id} until the job waits for it.`,
       inputs: [
         { label: "Signal name", value: awaitedSignals[0] ?? "", suggestions: awaitedSignals },
@@ -99,8 +103,9 @@ export function workflowActions(queue, job) {
       },
     }),
     // A finished job without history has no body to run.
-    hasRun && state !== "running" && body !== undefined && mayRun("rerun", queue) && actionButton({
+    hasRun && state !== "running" && body !== undefined && actionButton({
       label: "Run again",
+      lacks: lackingFor("rerun", queue),
       confirm: `Job ${id} forgets that step and all later ones, and repeats their effects. ` +
         "Signals that it has consumed must be sent again.",
       inputs: [{
@@ -113,9 +118,9 @@ export function workflowActions(queue, job) {
       run: ([from]) =>
         post(`${path}/rerun`, from ? { from } : {}).then(() => `Job ${id} runs again`),
     }),
-    compensates && !isFinished && (state !== "dead" || cancelled) && mayRun("cancel", queue) &&
-    actionButton({
+    compensates && !isFinished && (state !== "dead" || cancelled) && actionButton({
       label: "Kill",
+      lacks: lackingFor("cancel", queue),
       isDestructive: true,
       confirm: `Job ${id} and its children end without compensating.`,
       command: () => cli("queue", "cancel", queue, id, { kill: true }),
@@ -128,8 +133,9 @@ export function workflowActions(queue, job) {
 export function addJobButton(queue) {
   const optionsOf = (/** @type {string[]} */ [, id = "", key = "", group = ""]) =>
     Object.entries({ id, key, group }).filter(([, value]) => value !== "");
-  return mayRun("put", queue) && actionButton({
+  return actionButton({
     label: "Add job",
+    lacks: lackingFor("put", queue),
     confirm: `This enqueues a job in ${queue}.`,
     inputs: [
       { label: "Body (JSON)", value: "{}", isJson: true },
@@ -146,7 +152,7 @@ export function addJobButton(queue) {
       const query = new URLSearchParams(optionsOf(values));
       const response = await request(`${path}?${query}`, { method: "POST", body: values[0] ?? "" });
       const { id, duplicate } = await response.json();
-      if (mayRun("job", queue)) location.hash = path + url`/${id}`;
+      if (!lackingFor("job", queue)) location.hash = path + url`/${id}`;
       return duplicate
         ? `Job ${id} already has that ID: nothing was enqueued`
         : `Enqueued job ${id}`;
@@ -181,14 +187,16 @@ export function bulkActions(queue, state, total) {
   };
   const jobs = `${plural(total, `${state} job`)} in ${queue}`;
   return total > 0 && ["ready", "delayed", "waiting", "dead"].includes(state) && [
-    (state === "delayed" || state === "dead") && mayRun("retry", queue) && actionButton({
+    (state === "delayed" || state === "dead") && actionButton({
       label: "Retry all",
+      lacks: lackingFor("retry", queue),
       confirm: `This makes ${jobs} ready to run now.`,
       command: () => cli("queue", "retry", queue, { state }),
       run: (_, progress) => inBatches("retry", "Retried", progress),
     }),
-    mayRun("purge", queue) && actionButton({
+    actionButton({
       label: "Purge",
+      lacks: lackingFor("purge", queue),
       isDestructive: true,
       confirm: `This deletes ${jobs}. It cannot be undone.`,
       command: () => cli("queue", "purge", queue, { state }),
@@ -204,8 +212,9 @@ export function bulkActions(queue, state, total) {
 export function pauseButton(kind, { name, paused }) {
   const op = paused ? "resume" : "pause";
   const label = paused ? "Resume" : "Pause";
-  return mayRun(kind === "queue" ? op : `schedule-${op}`, name) && actionButton({
+  return actionButton({
     label,
+    lacks: lackingFor(kind === "queue" ? op : `schedule-${op}`, name),
     command: () => cli(kind, op, name),
     run: () => post(url`${kind}s/${name}/${op}`).then(() => `${label}d ${name}`),
   });

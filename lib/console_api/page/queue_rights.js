@@ -3,7 +3,6 @@
 /** For each operation that the console has a control for, the rights of which one suffices. */
 export const RIGHTS = /** @type {const} */ ({
   "job": ["consume"],
-  "peek": ["consume"],
   "cancel": ["consume", "operate"],
   "retry": ["consume", "operate"],
   "purge": ["operate"],

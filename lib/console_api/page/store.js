@@ -27,6 +27,7 @@
  * @property {ClusterEvent[]} events Newest first.
  * @property {number} clockOffsetMs How far the node's clock is ahead of the browser's.
  * @property {number} changes Counts finished actions, so that views reload their data.
+ * @property {number} visits Counts the links followed to or from a filter, which reset the view.
  * @property {string} outage Why the data is stale; empty while it is live.
  * @property {{ error: string, retry: () => void } | null} [login] Set while a token is needed.
  * @property {Action | null} [pending] The action that awaits confirmation.
@@ -34,7 +35,7 @@
  */
 
 /** @type {Store} */
-export const store = { events: [], clockOffsetMs: 0, changes: 0, outage: "" };
+export const store = { events: [], clockOffsetMs: 0, changes: 0, visits: 0, outage: "" };
 
 /** @param {Partial<Store>} changes */
 export function update(changes) {
@@ -43,7 +44,7 @@ export function update(changes) {
 }
 
 /**
- * Whether the token has a right. This only hides controls: the node checks every request.
+ * Whether the token has a right. This only disables controls: the node checks every request.
  *
  * @param {Right} right
  * @param {string} [name]
@@ -56,6 +57,36 @@ export function may(right, name) {
     return name === undefined ||
       (pattern.endsWith("*") ? name.startsWith(pattern.slice(0, -1)) : name === pattern);
   });
+}
+
+/**
+ * The rights that the token lacks for something, as in "consume:mail or operate". It is empty if
+ * the token has one of them.
+ *
+ * @param {readonly Right[]} rights
+ * @param {string} [name] What the rights other than `operate` apply to.
+ */
+export function lacking(rights, name) {
+  const nameFor = (/** @type {Right} */ right) => right === "operate" ? undefined : name;
+  if (rights.some((right) => may(right, nameFor(right)))) return "";
+  return rights.map((right) => nameFor(right) ? `${right}:${name}` : right).join(" or ");
+}
+
+/** The filter of the current view. It follows the route in the URL, as in `#state?prefix=a`. */
+export function currentFilter() {
+  return new URLSearchParams(/\?.*/.exec(location.hash)?.[0]);
+}
+
+/** @param {Record<string, string>} filter Empty values are left out. */
+export function queryOf(filter) {
+  return `${new URLSearchParams(Object.entries(filter).filter(([, value]) => value !== ""))}`;
+}
+
+/** @param {Record<string, string>} filter Replaces the current one, without a step in the history. */
+export function setFilter(filter) {
+  const query = queryOf(filter);
+  history.replaceState(null, "", (location.hash.split("?")[0] ?? "") + (query && `?${query}`));
+  update({});
 }
 
 /** The current members, with the metrics of those that answer. */

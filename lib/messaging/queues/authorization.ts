@@ -1,6 +1,12 @@
 import type { Clock, Need } from "../../base/core/mod.ts";
 import type { ServedCall } from "../../base/rpc/mod.ts";
-import { type QueueCaller, type QueueRequest, queuesNamedBy, waitOf } from "./protocol/mod.ts";
+import {
+  type JobPage,
+  type QueueCaller,
+  type QueueRequest,
+  queuesNamedBy,
+  waitOf,
+} from "./protocol/mod.ts";
 
 /** Milliseconds of a caller's timeout reserved for the reply, so that it gets the real error. */
 const REPLY_MARGIN_MS = 100;
@@ -28,6 +34,21 @@ function replyQueuesOf(request: QueueRequest, { rights }: ServedCall): string[] 
   return [...new Set(named)].filter((name) =>
     name.length <= XATMI_NAME_CHARACTERS && rights.allows({ action: "enqueue", name })
   );
+}
+
+/**
+ * What a caller may see of a page of jobs. `operate` alone shows why they died, as it shows logs
+ * and the errors of calls, but nothing that their producers or handlers have stored.
+ */
+export function visibleJobs(queue: string, page: JobPage, call: ServedCall): JobPage {
+  const mayConsume = call.rights?.allows({ action: "consume", name: queue });
+  if (mayConsume ?? call.principal === undefined) return page;
+  const jobs = page.jobs.map((job) => {
+    const { id, state, priority, createdAt, at, failures, crashes, losses, reason, error } = job;
+    const cause = { ...reason && { reason }, ...error !== undefined && { error } };
+    return { id, state, priority, createdAt, at, failures, crashes, losses, ...cause };
+  });
+  return { jobs, next: page.next };
 }
 
 /** Whether a principal has a right at this moment. */

@@ -17,7 +17,7 @@ import {
   type SystemServices,
 } from "../../base/rpc/mod.ts";
 import type { ClusterVersion, Hold, SharedState } from "../../cluster/state/mod.ts";
-import { callerOf, withoutHint } from "./authorization.ts";
+import { callerOf, visibleJobs, withoutHint } from "./authorization.ts";
 import { BoundTopics } from "./bound_topics.ts";
 import { QueueClient } from "./client/mod.ts";
 import { createQueue, setSchedule } from "./definitions.ts";
@@ -256,6 +256,9 @@ export class Queues implements Part, QueueEngine {
     } catch (error) {
       if (!(error instanceof ClusterError) || maySee()) throw error;
       throw ClusterError.from({ ...error.toJSON(), message: withoutHint(error) });
+    }
+    if (request.op === "peek" && request.state === "dead") {
+      return visibleJobs(request.queue, reply as QueueReply<"peek">, call);
     }
     if (this.#external !== undefined) return reply;
     const { consensus: { leader = id }, membership } = this.#below;

@@ -133,6 +133,23 @@ Deno.test(
         await shows(/All members [\d.]+ [KM]iB/);
       });
 
+      await t.step("a log search and a refused form work through the tunnel", async () => {
+        await page.goto(`${base}#apps/app/logs`);
+        await page.getByLabel("Search for text").fill("no such line");
+        await page.keyboard.press("Enter");
+        await shows("No line matches");
+        await using tab = await context.newPage();
+        await tab.goto(page.url());
+        await shows("No line matches", tab);
+        await page.goto(`${base}#services/app%2Ftail`);
+        await page.getByRole("button", { name: "Scale" }).click();
+        await page.getByLabel("Workers per member").fill("many");
+        await page.keyboard.press("Enter");
+        await page.getByRole("dialog").getByText("Scale failed").waitFor();
+        assertEquals(await page.getByLabel("Workers per member").inputValue(), "many");
+        await page.keyboard.press("Escape");
+      });
+
       for (const signal of ["SIGSTOP", "SIGKILL"] as const) {
         await t.step(`the console fails over when its member and sshd get ${signal}`, async () => {
           await muster("health", "--wait", "--may-fail", "1");

@@ -23,6 +23,29 @@ async function checkSuggestions(node: SecuredNode): Promise<void> {
   assertEquals(JSON.parse(text).message, 'There is no schedule "dig"');
 }
 
+/** An operator sees why a job is dead, and nothing that its producer or its handler has stored. */
+async function checkDeadJobs(node: SecuredNode): Promise<void> {
+  await using client = await connect({ clusterip: [node.address], token: node.admin });
+  const cards = client.queue("cards");
+  await cards.create({ attempts: 1 });
+  await using _worker = cards.work(async (job) => {
+    await job.save("private checkpoint");
+    throw new Error("declined");
+  });
+  await cards.put("private body", { id: "private-id", key: "private-key" });
+  await until(async () => (await cards.show()).counts.dead === 1);
+  const operator = await node.token("operator");
+  assertStringIncludes(await node.out("queue peek cards --dead", operator), "declined");
+  const path = "GET /api/v1/queues/cards/jobs?state=dead";
+  const { text } = await node.http(path, operator);
+  assertEquals([text.includes("declined"), /private|client:/.test(text)], [true, false], text);
+  assertStringIncludes((await node.http(path, node.admin)).text, "private body");
+  for (const typed of ["queue peek cards", "queue job cards private-id"]) {
+    assertEquals((await node.run(typed, operator)).code, 4, typed);
+  }
+  assertEquals((await node.http(path, await node.token("read-only"))).status, 403);
+}
+
 async function assertBlocked(node: SecuredNode): Promise<void> {
   const metrics = async () => (await node.http("GET /metrics", node.admin)).text;
   await until(async () => /^muster_schedule_blocked\{.*\} 1$/m.test(await metrics()));
@@ -70,6 +93,7 @@ async function checkEngine(node: SecuredNode): Promise<void> {
   }
   await node.out(`token revoke ${tokenIdOf(third)}`);
   await assertRuns(node);
+  await checkDeadJobs(node);
 }
 
 Deno.test("definitions are blocked without their token, and after a restore", async () => {

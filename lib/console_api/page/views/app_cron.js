@@ -4,7 +4,7 @@ import { post, url } from "../api.js";
 import { badge, box, card, facts, loaded, table, when } from "../components.js";
 import { cli, duration, number, plainText, timestamp } from "../format.js";
 import { h, useState } from "../libraries.js";
-import { mayRun } from "../queue_actions.js";
+import { lackingFor } from "../queue_actions.js";
 import { logLines, mayReadLogs, useLogs } from "./app_logs.js";
 
 /** @import { CronRunView, CronView } from "../../../hosting/apps/protocol/mod.ts" */
@@ -79,8 +79,9 @@ function RunOutput({ app, program, run: { id, state, startedAt = 0, durationMs, 
  * @param {CronView} cron
  */
 export function runNowButton(app, { program, schedule }) {
-  return mayRun("schedule-run") && actionButton({
+  return actionButton({
     label: "Run now",
+    lacks: lackingFor("schedule-run"),
     command: () => cli("schedule", "run", `${app}/${program}`),
     async run() {
       await post(url`schedules/${schedule}/run`);

@@ -3,7 +3,7 @@ import { url, useQuery } from "../api.js";
 import { box, card, link, loaded } from "../components.js";
 import { cli, plainText, timestamp } from "../format.js";
 import { h, useState } from "../libraries.js";
-import { may } from "../store.js";
+import { currentFilter, may, queryOf, setFilter } from "../store.js";
 
 /** @import { Query } from "../api.js" */
 /** @import { AppView } from "../../../hosting/apps/protocol/mod.ts" */
@@ -33,11 +33,6 @@ const RANGES = {
   "custom": "From … to …",
 };
 const ERRORS = { grep: "error", since: "1d" };
-
-/** @param {Filter} filter */
-function queryOf(filter) {
-  return `${new URLSearchParams(Object.entries(filter).filter(([, value]) => value !== ""))}`;
-}
 
 /**
  * Loads the newest lines that match, if the token may read them.
@@ -98,18 +93,17 @@ export function ErrorLines({ app }) {
   if (!mayReadLogs(app)) return card("Recent errors", null, needsOperate());
   return card(
     "Recent errors",
-    link(url`apps/${app}/logs/${queryOf(ERRORS)}`, "Search the logs"),
+    link(url`apps/${app}/logs?` + queryOf(ERRORS), "Search the logs"),
     loaded(found, latestErrors),
   );
 }
 
-/** @param {{ app: AppView, query: string }} props The query is the first filter. */
-export function AppLogs({ app, query }) {
-  const given = new URLSearchParams(query);
-  const [filter, setFilter] = useState(
-    /** @type {Filter} */ (Object.fromEntries(
-      ["grep", "program", "since", "until"].map((field) => [field, given.get(field) ?? ""]),
-    )),
+/** @param {{ app: AppView }} props */
+export function AppLogs({ app }) {
+  const given = currentFilter();
+  /** @type {Filter} */
+  const filter = Object.fromEntries(
+    ["grep", "program", "since", "until"].map((field) => [field, given.get(field) ?? ""]),
   );
   const [searches, setSearches] = useState(0);
   /** The `until` and `skip` of each step back to older lines. */
@@ -166,8 +160,9 @@ export function AppLogs({ app, query }) {
 }
 
 /** @param {{ app: AppView, filter: Filter, onSearch: (filter: Filter) => void }} props */
-function SearchForm({ app, filter: { grep, program, since }, onSearch }) {
-  const [isCustom, setCustom] = useState(false);
+function SearchForm({ app, filter, onSearch }) {
+  const { grep, program, since = "", until } = filter;
+  const [isCustom, setCustom] = useState(Boolean(until) || !Object.hasOwn(RANGES, since));
   const onSubmit = (/** @type {Event} */ event) => {
     event.preventDefault();
     const fields = new FormData(/** @type {HTMLFormElement} */ (event.currentTarget));
@@ -215,9 +210,22 @@ function SearchForm({ app, filter: { grep, program, since }, onSearch }) {
     ),
     select("Time range", "range", Object.entries(RANGES), isCustom ? "custom" : since),
     isCustom &&
-      [["since", "From"], ["until", "To"]].map(([name, label]) =>
-        h("input", { type: "datetime-local", name, "aria-label": label, max: "9999-12-31T23:59" })
+      Object.entries({ since: "From", until: "To" }).map(([name, label]) =>
+        h("input", {
+          type: "datetime-local",
+          name,
+          "aria-label": label,
+          max: "9999-12-31T23:59",
+          defaultValue: localTime(filter[name] ?? ""),
+        })
       ),
     h("button", { class: "primary" }, "Search"),
   );
+}
+
+/** @param {string} time As a `datetime-local` field takes it; empty if it is not a time. */
+function localTime(time) {
+  const date = new Date(time);
+  const shifted = new Date(date.getTime() - date.getTimezoneOffset() * 60_000);
+  return shifted.toJSON()?.slice(0, "0000-00-00T00:00".length) ?? "";
 }

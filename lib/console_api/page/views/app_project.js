@@ -50,7 +50,7 @@ function publishedCell({ published }) {
 /** @param {AppView} app */
 export function onceCard({ name, once = [] }) {
   const output = (/** @type {string} */ program) =>
-    link(url`apps/${name}/logs/${String(new URLSearchParams({ program }))}`, "Logs");
+    link(url`apps/${name}/logs?program=${program}`, "Logs");
   return once.length > 0 && card(
     "Programs that run once",
     null,

@@ -4,7 +4,7 @@ import { post, url } from "../api.js";
 import { badge, box, card, facts, memberLink, table, when } from "../components.js";
 import { bytes, cli, duration, plainText, plural } from "../format.js";
 import { h } from "../libraries.js";
-import { may } from "../store.js";
+import { lacking, may } from "../store.js";
 import { authorOf, rolloutBadge, rolloutTitle } from "./applications.js";
 
 /** @import { AppView, Failure } from "../../../hosting/apps/protocol/mod.ts" */
@@ -95,8 +95,9 @@ function outputOf({ output }) {
  * @param {ReleaseView} release
  */
 export function rollbackButton({ name, rollout }, { number, state }) {
-  return may("deploy", name) && state === "previous" && rollout?.endedAt !== null && actionButton({
+  return state === "previous" && rollout?.endedAt !== null && actionButton({
     label: "Roll back",
+    lacks: lacking(["deploy"], name),
     isDestructive: true,
     confirm: `Switches ${name} to release ${number}, one member at a time. ` +
       "Migrations are not undone.",

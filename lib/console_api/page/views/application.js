@@ -32,8 +32,8 @@ import {
 /** @import { Problem } from "../../../monitoring/problems/mod.ts" */
 /** @import { Content } from "../libraries.js" */
 
-/** @param {{ name: string, tab: string | undefined, filter: string | undefined }} props */
-export function Application({ name, tab, filter }) {
+/** @param {{ name: string, tab: string | undefined }} props */
+export function Application({ name, tab }) {
   /** @type {Query<AppView>} */
   const query = useQuery(url`apps/${name}`);
   const project = query.data?.project;
@@ -57,7 +57,7 @@ export function Application({ name, tab, filter }) {
         summary: h(Summary, { app, problems: problemsOf(name, problems) }),
         placement: app.placement?.[0] &&
           [risksCard([app]), app.placement.map((each) => placementCard(name, each))],
-        logs: h(AppLogs, { app, query: filter ?? "" }),
+        logs: h(AppLogs, { app }),
         cron: app.cron?.map((cron) => h(CronProgram, { key: cron.program, app: name, cron })),
         volumes: app.volumes && h(Volumes, { volumes: app.volumes, problems }),
         variables: h(Variables, { app: name }),

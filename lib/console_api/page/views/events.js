@@ -1,15 +1,14 @@
 import { url } from "../api.js";
 import { badge, card, link, search, table, view } from "../components.js";
 import { cli, timestamp } from "../format.js";
-import { useState } from "../libraries.js";
 import { store } from "../store.js";
 
 /** What this node has seen happen, newest first. */
 export function Activity() {
-  const [filter, setFilter] = useState("");
+  const [filter, actions] = search("Filter activity");
   const rows = store.events.filter(({ event, text }) => `${event} ${text}`.includes(filter));
   return view(
-    { title: "Activity", actions: search("Filter activity", filter, setFilter) },
+    { title: "Activity", actions },
     card(
       "Recent activity",
       cli("watch"),

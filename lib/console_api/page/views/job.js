@@ -12,7 +12,8 @@ import { timeline } from "./job_timeline.js";
 /** The rate at which an open page rereads the records of a job whose state has not changed. */
 const RECORD_BYTES_PER_MS = 64;
 
-const REASONS = {
+/** Why a job is dead. */
+export const REASONS = {
   failures: "All attempts failed",
   crashes: "It crashed its workers",
   losses: "Its consumers vanished",

@@ -62,7 +62,12 @@ function title({ type, name, note, until, job }) {
 
 /** @param {JobEvent} event */
 function details({ value, error }) {
-  if (error === undefined) return value !== undefined && value !== null && expandable(value);
+  if (error !== undefined) return errorDetails(error);
+  return value !== undefined && value !== null && expandable(value);
+}
+
+/** @param {string} error Shown by its message, and in full after a click. */
+export function errorDetails(error) {
   return h(
     "details",
     null,

@@ -11,17 +11,13 @@ const PAGE_KEYS = 50;
 
 /** The key-value store. It reads the nearest replica, which works without a quorum. */
 export function Keys() {
-  const [prefix, setPrefix] = useState("");
   const [cursors, setCursors] = useState(/** @type {string[]} */ ([]));
+  const [prefix, actions] = search("Key prefix", "prefix", () => setCursors([]));
   const after = cursors.at(-1);
   /** @type {Query<{ entries: Entry[], more: boolean }>} */
   const page = useQuery(
     url`kv?stale&limit=${PAGE_KEYS}&prefix=${prefix}` + (after ? url`&after=${after}` : ""),
   );
-  const actions = search("Key prefix", prefix, (value) => {
-    setPrefix(value);
-    setCursors([]);
-  });
   return view(
     { title: "Keys", actions },
     card(

@@ -1,7 +1,6 @@
 import { useQuery } from "../api.js";
 import { badge, card, loaded, memberLink, search, table, view, when } from "../components.js";
 import { bytes, cli, latency, number, timestamp } from "../format.js";
-import { useState } from "../libraries.js";
 import { members } from "../store.js";
 import { hostsCard } from "./usage.js";
 
@@ -9,14 +8,14 @@ import { hostsCard } from "./usage.js";
 
 /** All members, and the elections of the master. */
 export function Members() {
-  const [filter, setFilter] = useState("");
+  const [filter, actions] = search("Filter members");
   /** @type {Query<{ events: { time: string, term: number, name?: string, reason: string }[] }>} */
   const elections = useQuery("why/master");
   const rows = members().filter(({ name, state, role, address }) =>
     [name, state, role, address].some((text) => text.includes(filter))
   );
   return view(
-    { title: "Members", actions: search("Filter members", filter, setFilter) },
+    { title: "Members", actions },
     card(
       "All members",
       cli("members"),

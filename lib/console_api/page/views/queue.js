@@ -17,11 +17,20 @@ import {
 import { bytes, cli, duration, errorSummary, number } from "../format.js";
 import { h, useState } from "../libraries.js";
 import { rangePicker, useHistory } from "../range.js";
-import { addJobButton, bulkActions, jobActions, mayRun, pauseButton } from "../queue_actions.js";
+import {
+  addJobButton,
+  bulkActions,
+  jobActions,
+  lackingFor,
+  pauseButton,
+} from "../queue_actions.js";
+import { may } from "../store.js";
+import { REASONS } from "./job.js";
+import { errorDetails } from "./job_timeline.js";
 import { queueBadge } from "./queues.js";
 
 /** @import { Query } from "../api.js" */
-/** @import { JobPage, QueueInfo } from "../../../messaging/queues/protocol/mod.ts" */
+/** @import { JobInfo, JobPage, QueueInfo } from "../../../messaging/queues/protocol/mod.ts" */
 
 const PAGE_JOBS = 25;
 const STATES = /** @type {const} */ (["ready", "delayed", "waiting", "running", "dead", "done"]);
@@ -40,7 +49,8 @@ export function Queue({ name, tab }) {
   const query = useQuery(url`queues/${name}`);
   const history = useHistory(url`history?queue=${name}`);
   const state = STATES.find((each) => each === tab) ?? "ready";
-  const finder = mayRun("job", name) && form(
+  const mayRead = !lackingFor("job", name);
+  const finder = mayRead && form(
     (id) => location.hash = url`queues/${name}/jobs/${id}`,
     h("input", {
       name: "value",
@@ -88,7 +98,7 @@ export function Queue({ name, tab }) {
         "Jobs",
         bulkActions(name, state, queue.counts[state] ?? 0),
         tabs(queue, state),
-        mayRun("peek", name)
+        mayRead || (state === "dead" && may("operate"))
           ? h(Jobs, {
             key: `${state} ${hasHistory(queue)}`,
             name,
@@ -131,6 +141,7 @@ function hasHistory({ historyBytes }) {
 function Jobs({ name, state, newestFirst }) {
   const [cursors, setCursors] = useState(/** @type {string[]} */ ([]));
   const after = cursors.at(-1);
+  const lacks = lackingFor("job", name);
   /** @type {Query<JobPage>} */
   const page = useQuery(
     url`queues/${name}/jobs?state=${state}&limit=${PAGE_JOBS}` +
@@ -146,13 +157,16 @@ function Jobs({ name, state, newestFirst }) {
             (
               { id, dedupId },
             ) => [
-              link(url`queues/${name}/jobs/${id}`, id),
+              lacks ? id : link(url`queues/${name}/jobs/${id}`, id),
               dedupId && h("small", { class: "preview alias" }, dedupId),
             ],
           ],
-          state === "done"
-            ? ["Result", (job) =>
-              job.state === "done" ? preview(job.result) : badge(job.state), "fill"]
+          lacks ? ["Error", cause, "fill"] : state === "done"
+            ? [
+              "Result",
+              (job) => job.state === "done" ? preview(job.result) : badge(job.state),
+              "fill",
+            ]
             : [
               "Body",
               (
@@ -163,17 +177,21 @@ function Jobs({ name, state, newestFirst }) {
               ],
               "fill",
             ],
-          ["Failed attempts", (job) =>
-            job.failures + job.crashes + job.losses, "number wide"],
-          [TIME_TITLES[state], ({ at }) =>
-            when(at), "wide"],
+          ["Failed attempts", (job) => job.failures + job.crashes + job.losses, "number wide"],
+          [TIME_TITLES[state], ({ at }) => when(at), "wide"],
           ["", (job) => box("actions", jobActions(name, job)), "wide"],
         ],
         after ? "No more jobs" : `No ${state} jobs`,
         ({ id }) => id,
       )),
+    lacks && box("pager", `Bodies and timelines need the right ${lacks}`),
     pager(cursors, page.data?.next, setCursors),
   ];
+}
+
+/** @param {JobInfo} job */
+function cause({ error, reason }) {
+  return error === undefined ? reason && REASONS[reason] : errorDetails(error);
 }
 
 /** @param {QueueInfo} queue */

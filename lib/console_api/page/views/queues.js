@@ -1,7 +1,7 @@
 import { url, useQuery } from "../api.js";
 import { badge, card, hint, link, loaded, search, table, view } from "../components.js";
 import { cli, duration, number } from "../format.js";
-import { h, useState } from "../libraries.js";
+import { h } from "../libraries.js";
 
 /** @import { Query } from "../api.js" */
 /** @import { QueueInfo } from "../../../messaging/queues/protocol/mod.ts" */
@@ -13,7 +13,7 @@ export function queueBadge({ paused, problem }) {
 
 /** All queues with their job counts. */
 export function Queues() {
-  const [filter, setFilter] = useState("");
+  const [filter, actions] = search("Filter by name");
   /** @type {Query<{ queues: QueueInfo[] }>} */
   const list = useQuery("queues");
   const none = filter ? "No queue matches" : hint("No queues yet", "muster queue create mail");
@@ -21,7 +21,7 @@ export function Queues() {
     counts.dead &&
     link(url`queues/${name}/dead`, h("span", { class: "badge bad" }, number(counts.dead)));
   return view(
-    { title: "Queues", actions: search("Filter by name", filter, setFilter) },
+    { title: "Queues", actions },
     card(
       "All queues",
       cli("queue", "list"),

@@ -14,7 +14,7 @@ import {
 } from "../components.js";
 import { cli, duration, number, timestamp } from "../format.js";
 import { h } from "../libraries.js";
-import { mayRun, pauseButton } from "../queue_actions.js";
+import { lackingFor, pauseButton } from "../queue_actions.js";
 
 /** @import { Query } from "../api.js" */
 /** @import { ScheduleInfo } from "../../../messaging/queues/protocol/mod.ts" */
@@ -80,8 +80,9 @@ export function Schedules() {
 
 /** @param {ScheduleInfo} schedule */
 export function runButton({ name }) {
-  return mayRun("schedule-run") && actionButton({
+  return actionButton({
     label: "Run now",
+    lacks: lackingFor("schedule-run"),
     command: () => cli("schedule", "run", name),
     run: async () => `Enqueued job ${(await post(url`schedules/${name}/run`)).id}`,
   });

@@ -29,7 +29,10 @@ export function Security() {
       null,
       principal ? facts({ Principal: principal, Rights: rules.join(", ") }) : box("empty", open),
     ),
-    principal && may("admin") && h(Credentials, null),
+    principal &&
+      (may("admin")
+        ? h(Credentials, null)
+        : box("card empty", "Tokens and certificate authorities need the admin right")),
   );
 }
 

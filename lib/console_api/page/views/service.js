@@ -14,7 +14,7 @@ import {
 } from "../components.js";
 import { bytes, cli, duration, latency, number, plainText, plural, timestamp } from "../format.js";
 import { h, useState } from "../libraries.js";
-import { may } from "../store.js";
+import { lacking, may } from "../store.js";
 import { overridesOf, workersOf } from "./services.js";
 import { ProgramUsage } from "./usage.js";
 import { webCard } from "./web_traffic.js";
@@ -57,14 +57,16 @@ export function Service({ name }) {
           box("notice doubtful", `${program} on ${instance.member.name} is ${text}`)
         )
       ),
-      card("Workers", may("operate") && programActions(program, instances), workerTable(instances)),
+      card("Workers", programActions(program, instances), workerTable(instances)),
       h(ProgramUsage, { kind: "program", name: program }),
       h(Logs, { program }),
     ]),
     !isOnlyWeb && h(RecentErrors, { name }),
     !isOnlyWeb && box(
       "columns",
-      may("call", name) && h(CallForm, { name }),
+      may("call", name)
+        ? h(CallForm, { name })
+        : card("Try a call", null, box("empty", `A call needs the right call:${name}`)),
       h(Routes, { name }),
       Boolean(service.data?.policy) && card("Call policy", null, json(service.data?.policy)),
     ),
@@ -124,14 +126,17 @@ export function programActions(program, instances) {
     const rest = missed > 0 ? `; ${missed} did not answer` : "";
     return `${verb} ${program} on ${plural(reply.members.length, "member")}${rest}`;
   };
+  const lacks = lacking(["operate"]);
   return [
     actionButton({
       label: "Reload",
+      lacks,
       command: () => cli("reload", program),
       run: () => order("reload", "Reloaded"),
     }),
     actionButton({
       label: "Scale",
+      lacks,
       confirm:
         'The setting lasts until the configuration changes "workers" or the member restarts.',
       inputs: [{
@@ -143,6 +148,7 @@ export function programActions(program, instances) {
     }),
     actionButton({
       label: "Restart",
+      lacks,
       isDestructive: true,
       confirm:
         `One member at a time, this stops the workers of ${program} after their current calls, ` +

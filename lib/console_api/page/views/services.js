@@ -1,7 +1,7 @@
 import { url, useQuery } from "../api.js";
 import { badge, card, hint, link, loaded, memberLink, search, table, view } from "../components.js";
 import { cli, latency, number } from "../format.js";
-import { h, useState } from "../libraries.js";
+import { h } from "../libraries.js";
 import { webCard } from "./web_traffic.js";
 
 /** @import { Query } from "../api.js" */
@@ -10,7 +10,7 @@ import { webCard } from "./web_traffic.js";
 
 /** The services on offer, and the supervised programs behind them. */
 export function Services() {
-  const [filter, setFilter] = useState("");
+  const [filter, actions] = search("Filter by name");
   /** @type {Query<{ services: ClusterService[] }>} */
   const offered = useQuery("services");
   /** @type {Query<ClusterPrograms>} */
@@ -19,7 +19,7 @@ export function Services() {
     ? "No service matches"
     : hint("No services yet. Any program can be one:", "muster serve greet -- python3 greet.py");
   return view(
-    { title: "Services", actions: search("Filter by name", filter, setFilter) },
+    { title: "Services", actions },
     card(
       "All services",
       cli("services"),

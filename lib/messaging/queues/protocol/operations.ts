@@ -93,6 +93,13 @@ const forOptions: RightsRule<{ queue: string; options?: Partial<QueueOptions> }>
   },
 };
 
+const forPeek: RightsRule<{ queue: string; state?: string }> = {
+  description: "`consume`; `operate` shows dead jobs without their data",
+  needs: ({ queue, state }): Need[] => [
+    { action: "consume", name: queue, ...state === "dead" && { or: { action: "operate" } } },
+  ],
+};
+
 /**
  * Every queue operation. Validation, types, rights, HTTP routes and the manual derive from it.
  *
@@ -247,7 +254,7 @@ export const QUEUE_OPERATIONS = {
       reverse: boolean,
     }),
     reply: reply<JobPage>("`{jobs, next}`"),
-    rights: ["consume"],
+    rights: [forPeek],
     http: "GET /queues/:queue/jobs?state&after&limit&since&reverse",
   }),
   cancel: operation({
