@@ -37,6 +37,8 @@ export const HEALTH_WAIT_MS = 60_000;
 export const SCREEN_MS = 1_000;
 /** Milliseconds between polls of `top`: its rates are per second. */
 export const TOP_LOOK_MS = 1_000;
+/** Milliseconds between its looks at the problems, which cost the master more. */
+export const TOP_HEALTH_MS = 5_000;
 /** Milliseconds that `top` waits for a member before trying another: a busy one takes tens. */
 export const TOP_TRY_MS = 2_000;
 /** Milliseconds without a reply before `top` warns: longer than skipping one silent member. */

@@ -14,7 +14,7 @@ import {
   isPostgresRelease,
 } from "../hosting/apps/protocol/mod.ts";
 import { askEach, clusterLocks, type SurveyAccess } from "../messaging/client/surveys/mod.ts";
-import type { ChannelsReport } from "../monitoring/problems/mod.ts";
+import type { ChannelsReport } from "../monitoring/health/mod.ts";
 
 /** Sorts after the keys of Muster itself, which begin with `$`. */
 const AFTER_SYSTEM_KEYS = "$~";

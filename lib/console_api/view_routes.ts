@@ -12,7 +12,7 @@ import {
   silentView,
 } from "../messaging/client/surveys/mod.ts";
 import { type Clock, ClusterError, type JsonObject, VERSION } from "../base/core/mod.ts";
-import { ProblemSurvey } from "../monitoring/problems/mod.ts";
+import { assess, takeSnapshot } from "../monitoring/health/mod.ts";
 import { answer, jsonAnswer } from "./answers.ts";
 import type { EventLog } from "./event_log.ts";
 import type { History } from "./history.ts";
@@ -52,10 +52,8 @@ export function addViewRoutes(
     return jsonAnswer({ id: caller.client.node.id, ...await caller.ask({ type: "status" }) });
   });
 
-  // Callers share only start times and counters: each look has its caller's rights.
-  const survey = new ProblemSurvey(clock);
   app.get("/api/v1/problems", taking(), async ({ var: { caller } }) => {
-    return jsonAnswer(await survey.look(caller));
+    return jsonAnswer(assess(await takeSnapshot(caller, clock)));
   });
 
   app.get("/api/v1/why/*", taking(), async ({ req, var: { caller } }) => {

@@ -12,6 +12,7 @@ import { APP_TABLE, Apps } from "../hosting/apps/mod.ts";
 import { Bootstrap, OtherClusters, Reception } from "../cluster/bootstrap/mod.ts";
 import { type Leadership, VoterNames } from "../cluster/consensus/mod.ts";
 import { MembershipService } from "../cluster/membership/mod.ts";
+import { HEALTH_TABLE, HealthWatch } from "../monitoring/health_watch/mod.ts";
 import { HistoryPart } from "../monitoring/history/mod.ts";
 import { MetricsService } from "../monitoring/metrics/mod.ts";
 import type { AccessPolicy, HostNode, Part } from "../base/part/mod.ts";
@@ -75,6 +76,7 @@ export const OWN_TABLES: readonly TableKind[] = [
   APP_TABLE,
   HOLD_TABLE,
   VERSION_TABLE,
+  HEALTH_TABLE,
   ...RETIRED_GATES.map(featureGate),
 ];
 
@@ -130,6 +132,8 @@ export interface OwnParts {
   readonly apps: Apps;
   /** Counts the calls served. */
   readonly stats: ServiceStats;
+  /** Remembers when problems began. */
+  readonly health: HealthWatch;
   /** Records a week of figures for the console's charts. */
   readonly history: HistoryPart;
   /** Builds member listings. */
@@ -244,7 +248,8 @@ export function compose(
     parts.transactions,
     parts.apps,
     relayedRequests(target, node.options.certified?.kind, () => parts.workers.applyConfig()),
-    new MetricsService(node.ports, () => all),
+    parts.health,
+    new MetricsService(node.ports, () => all, () => parts.health.wake()),
     ...added,
   ];
   for (const part of all) {
@@ -452,7 +457,8 @@ function composeParts(
   );
   const disk = new DiskWatch(node, membership);
   const stats = new ServiceStats(ports.clock, registry, services);
-  const history = new HistoryPart(node, { ...cluster, stats, workers, queues, disk, apps });
+  const health = new HealthWatch(node, { ...cluster, members, version, apps });
+  const history = new HistoryPart(node, { ...cluster, stats, workers, queues, disk, apps, health });
   return {
     access,
     backends,
@@ -479,6 +485,7 @@ function composeParts(
     transactions,
     apps,
     stats,
+    health,
     history,
     members,
     leader,

@@ -33,6 +33,7 @@ import "../../lib/cli/startup/given_programs.ts";
 import "../../lib/cli/startup/secured_start.ts";
 import "../../lib/cli/access/shown_token.ts";
 import "../../lib/cli/startup/state_choice.ts";
+import "../../lib/monitoring/health_watch/surveyor.ts";
 import "../../lib/monitoring/history/recording/mod.ts";
 import "../../lib/monitoring/metrics/own_numbers.ts";
 import "../../lib/hosting/secrets/mod.ts";

@@ -145,10 +145,11 @@ export const APP_SCENARIOS: Record<string, (page: Page, access: Access) => Promi
       { ...common, id: "b", cause: "a", subject: { app: "wiki" }, message: "wiki uses db/main" },
       { ...common, id: "c", subject: { app: "shop" }, message: "shop is failing" },
     ];
-    await page.route("**/v1/problems", (route) => route.fulfill({ json: { problems } }));
+    const apps = [{ name: "wiki", state: { text: "failing", tone: "bad" } }];
+    await page.route("**/v1/problems", (route) => route.fulfill({ json: { problems, apps } }));
     await page.goto(`${url}#apps/wiki`);
     await shows(page, "Needs attention", "wiki uses db/main");
-    await page.locator(".badge.bad", { hasText: "1 problem" }).waitFor();
+    await page.locator(".badge.bad", { hasText: "failing" }).waitFor();
     assertEquals(await page.locator("main :is(img, .problem)").count(), 1);
     await page.unrouteAll();
   },

@@ -4,6 +4,8 @@ import { type Clock, parseAddress } from "../../lib/base/core/mod.ts";
 import { openDataFolder } from "../../lib/base/io/disk/mod.ts";
 import { systemPorts } from "../../lib/base/io/mod.ts";
 import type { StoredPoints } from "../../lib/monitoring/history/reading/mod.ts";
+import { memberMark } from "../../lib/monitoring/history/recording/mark_watch.ts";
+import { MARK_SERVICE } from "../../lib/monitoring/history/services.ts";
 import { type FurtherParts, type Node, startNode } from "../../lib/node/mod.ts";
 import { picture } from "../support/browser.ts";
 import { eventually } from "../support/eventually.ts";
@@ -22,7 +24,7 @@ export async function showsPastOutage(
   await using _bob = await startNode(systemPorts(), { port: 0, join, name: "bob" });
   const errors: string[] = [];
   const page = await open(http.url, errors);
-  await page.getByText(/^Last incident, 1h.* ago: bob went down/).waitFor();
+  await page.getByText(/^Last incident, 1h.* ago: bob went down; it lasted \d+s$/).waitFor();
   await page.getByLabel("Outages").locator("canvas").waitFor();
   await page.getByLabel("Timeline").getByText("ada was stopped").waitFor();
   await page.getByText("No history on bob").waitFor();
@@ -53,6 +55,9 @@ async function loseMemberAnHourAgo(folder: string): Promise<void> {
   await eventually("bob has joined", seesBob("alive"), [ada]);
   await mortal.die();
   await eventually("bob is dead", seesBob("dead"), [ada]);
+  // This bob has no data directory, so it cannot really return.
+  const back = memberMark("bob", "back", Math.floor(clock.wallTime()) + 20_000);
+  await ada.call(MARK_SERVICE.name, { ...back }, { node: ada.id });
 }
 
 async function startAda(folder: string, clock: Clock, further: FurtherParts = {}): Promise<Node> {

@@ -1,7 +1,9 @@
 // The pages for variables, backups and alerts. page_slow_test.ts runs these in order, as an admin.
 import { assert, assertEquals } from "@std/assert";
 import type { Page } from "playwright-core";
-import { heldView } from "../../lib/hosting/apps/master/status/mod.ts";
+import { assess, takeSnapshot } from "../../lib/monitoring/health/mod.ts";
+import { accessTo, CLUSTERS } from "../monitoring/health/clusters.ts";
+import { ManualClock } from "../support/manual_clock.ts";
 import { createCheapRepository } from "../support/cheap_repository.ts";
 import { isInstalled } from "../support/is_installed.ts";
 import { click, follow, shows } from "./console_scenarios.ts";
@@ -14,48 +16,33 @@ if (!isInstalled("restic")) {
 }
 
 export const OPERATION_SCENARIOS: Record<string, (page: Page, access: Access) => Promise<void>> = {
-  async "the banner is not green while a host's loss stops an application"(page, { url, admin }) {
-    const warns = (hasText: string) =>
-      page.locator('#health[data-level="doubtful"]', { hasText }).waitFor();
-    await page.goto(`${url}#now`);
-    // A cluster that has never had another host is not warned.
-    await page.locator('#health[data-level="good"]', { hasText: "add two members" }).waitFor();
-    const headers = { authorization: `Bearer ${admin}` };
-    const get = async (path: string) => (await fetch(`${url}api/v1/${path}`, { headers })).json();
-
-    // With voters that accept no deploys, the sentence would say that any member may fail.
-    const members = await get("members");
-    const data = JSON.stringify({ ...members, health: { ...members.health, mayFail: 1 } });
-    const body = `event: members\ndata: ${data}\n\n`;
-    await page.route(/stream/, (route) => route.fulfill({ body }));
-    await page.reload();
-    await page.locator("#health", { hasText: "shop stops if ada fails" }).waitFor();
-    await page.unrouteAll();
-
-    const { apps: [shop] } = await get("apps");
-    const json = { apps: [{ ...shop, awaitsHosts: false }] };
-    await page.route("**/v1/apps", (route) => route.fulfill({ json }));
-    await page.reload();
-    await warns("shop stops if ada fails");
-    await page.route("**/v1/apps", (route) => route.abort());
-    await page.reload();
-    await warns("not known");
+  async "the banner and the applications say what muster status says"(page, { url }) {
+    for (const cluster of CLUSTERS) {
+      const json = assess(await takeSnapshot(accessTo(cluster), new ManualClock()));
+      await page.route("**/v1/problems", (route) => route.fulfill({ json }));
+      await page.goto(`${url}#now`);
+      await page.reload();
+      const { verdict, tone, shop, causes } = cluster;
+      await page.locator(`#health[data-level="${tone}"]`, { hasText: verdict }).waitFor();
+      for (const cause of causes) await shows(page, "Needs attention", cause);
+      if (shop === undefined) continue;
+      const state = `[data-state="${shop.state}"]`;
+      const row = page.getByLabel("Applications").locator("tr", { hasText: "shop" });
+      await row.filter({ hasText: shop.running ?? "shop" }).locator(state).waitFor();
+      await page.goto(`${url}#apps/shop`);
+      await page.locator(`.badge.${tone}${state}`).waitFor();
+    }
     await page.unrouteAll();
   },
 
-  async "neither a held application nor a missing report looks healthy"(page, { url, admin }) {
-    const headers = { authorization: `Bearer ${admin}` };
-    const { apps: [shop] } = await (await fetch(`${url}api/v1/apps`, { headers })).json();
-    const replies = {
-      apps: { apps: [heldView(shop)] },
-      problems: { problems: [], missing: ["backups"] },
-    };
-    for (const [path, json] of Object.entries(replies)) {
-      await page.route(`**/v1/${path}`, (route) => route.fulfill({ json }));
-    }
-    await page.reload();
-    await page.locator("#health.doubtful", { hasText: "shop is not running" }).waitFor();
+  async "neither a missing report nor a failed request looks healthy"(page, { url }) {
+    const json = { problems: [], apps: [], missing: ["backups"] };
+    await page.route("**/v1/problems", (route) => route.fulfill({ json }));
+    await page.goto(`${url}#now`);
     await shows(page, "Needs attention", "some reports are missing: backups");
+    await page.route("**/v1/problems", (route) => route.abort());
+    await page.reload();
+    await page.locator("#health.doubtful", { hasText: "not known" }).waitFor();
     await page.unrouteAll();
   },
 

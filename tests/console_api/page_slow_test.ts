@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertMatch } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { parseAddress } from "../../lib/base/core/mod.ts";
 import { systemPorts } from "../../lib/base/io/mod.ts";
@@ -372,14 +372,8 @@ function rollsBack(t: Deno.TestContext, browser: Browser): Promise<void> {
     const { url, admin, reader, muster } = access;
     const failure = "shop: The deploy of release 3 failed; release 2 is live";
     const { backups } = JSON.parse((await muster("status", "--json")).out);
-    for (const flags of [[], ["--cluster"]]) {
-      const { code, err } = await muster("status", ...flags);
-      assertEquals([code, err.includes(failure), err.includes(backups.problems[0])], [
-        0,
-        true,
-        true,
-      ], err);
-    }
+    assertStringIncludes((await muster("status")).out, failure);
+    assertStringIncludes((await muster("status", "--cluster")).err, failure);
     await using page = await open(browser, `${url}#now`, []);
     const signIn = async (token: string) => {
       await page.getByLabel(/This cluster is secured/).fill(token);

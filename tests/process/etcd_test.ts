@@ -101,7 +101,7 @@ Deno.test({
     const read = await run("kv", "get", "colour", "--clusterip", first.address);
     assertEquals(read.out, "blue\n");
     assertStringIncludes((await run("health", ...at)).out, "etcd answers");
-    const { out: status } = await run("status", ...at);
+    const { out: status } = await run("status", "--verbose", ...at);
     assertStringIncludes(status, "in etcd, under /muster/");
     assertStringIncludes(status, "(answers, leads etcd)");
     const backup = await run("backup", "-", ...at);

@@ -42,15 +42,15 @@ export const PURE_PATHS: readonly string[] = [
   "lib/messaging/transactions/coordinator/",
   "lib/messaging/transactions/protocol/",
   "lib/monitoring/alerts/ledger/",
-  "lib/monitoring/problems/",
+  "lib/monitoring/health/",
   "lib/monitoring/tracing/spans/",
   "tests/support/simulation/",
 ];
 
 /** The exceptions within `PURE_PATHS`. */
 export const IMPURE_FILES: readonly string[] = [
-  "lib/monitoring/problems/mod.ts",
-  "lib/monitoring/problems/survey.ts",
+  "lib/monitoring/health/mod.ts",
+  "lib/monitoring/health/gather.ts",
 ];
 
 /**
@@ -161,23 +161,24 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
 
   // monitoring
   metrics: "wire part",
-  problems: "wire client apps backups",
-  history: "wire rpc part membership consensus client apps metrics",
-  alerts: `wire rpc part membership consensus state/store state security client secrets problems
-    history`,
+  health: "wire client apps backups",
+  health_watch: "wire rpc part consensus state/store state client health",
+  history: "wire rpc part membership consensus client apps metrics health health_watch",
+  alerts: `wire rpc part membership consensus state/store state security secrets health
+    health_watch history`,
   "tracing/spans": "",
   tracing: "rpc part tracing/spans",
 
   // entry points
   connect: "streams wire rpc state pubsub queues transactions client contracts",
   console_api: `streams wire rpc part consensus state pubsub queues client logs apps metrics
-    problems history`,
+    health history`,
   node: `streams wire transport rpc part membership/swim membership consensus state/store bootstrap
     state security services admin tutorial pubsub middleware queues transactions secrets
-    certificates workers apps backups metrics history alerts`,
+    certificates workers apps backups metrics health_watch history alerts`,
   cli: `streams wire rehearsal security/rules state/store state pubsub/fanout pubsub queues
     transactions client etcd logs secrets certificates workers apps/config apps/files apps backups
-    postgres problems alerts tracing console_api node routes exclusions`,
+    postgres health alerts tracing console_api node routes exclusions`,
   "main.ts": "web apps backups cli",
   "mod.ts": `wire security/rules state queues transactions client etcd tracing connect console_api
     node`,

@@ -26,8 +26,13 @@ export interface AgreedTable<Table extends ReplicatedTable, Command extends obje
    * the table's own error.
    */
   apply(command: Command, options?: AskOptions): Promise<unknown>;
-  /** Executes a command on the leader. Throws like `apply`, or `NOT_MASTER`. */
-  propose(command: Command): Promise<unknown>;
+  /**
+   * Executes a command on the leader. Throws like `apply`, or `NOT_MASTER`.
+   *
+   * @param isKnown whether the cluster version shows that all members have the table. Its first
+   * command then succeeds although a replica is down.
+   */
+  propose(command: Command, isKnown?: boolean): Promise<unknown>;
 }
 
 /** An `AgreedTable` replicated through the Raft log. */
@@ -75,10 +80,10 @@ export class PartTable<Table extends ReplicatedTable, Command extends object>
   }
 
   /** See {@linkcode AgreedTable.propose}. Resolves once the command is applied here. */
-  async propose(command: Command): Promise<unknown> {
+  async propose(command: Command, isKnown = false): Promise<unknown> {
     const { name } = this.#kind;
     try {
-      const outcome = await this.#consensus.raft.propose(command, name);
+      const outcome = await this.#consensus.raft.propose(command, name, isKnown);
       return resultOf<unknown>(outcome as Outcome);
     } catch (error) {
       throw namingOlder(error, name, (node) => this.#consensus.nameOf(node));

@@ -2,7 +2,7 @@
 import { useQuery } from "./api.js";
 import { Chart } from "./chart.js";
 import { box, card, loaded, table } from "./components.js";
-import { relative, timestamp } from "./format.js";
+import { duration, relative, timestamp } from "./format.js";
 import { h, useState } from "./libraries.js";
 import { choose, missingText, rangeThatShows, STORED_PACE } from "./range.js";
 
@@ -32,14 +32,15 @@ export function PastAlerts() {
  *
  * @param {History} history
  */
-export function incidentNotice({ incident }) {
+export function incidentNotice({ incident, recovery }) {
+  const length = incident && recovery && `; it lasted ${duration(recovery.time - incident.time)}`;
   const onClick = () => {
     choose(rangeThatShows(incident));
     document.querySelector(".ranges")?.scrollIntoView();
   };
   return incident && box(
     "notice neutral incident",
-    h("span", null, `Last incident, ${relative(incident.time)}: ${incident.text}`),
+    h("span", null, `Last incident, ${relative(incident.time)}: ${incident.text}${length ?? ""}`),
     h("button", { onClick }, "Show"),
   );
 }

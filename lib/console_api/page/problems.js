@@ -4,9 +4,9 @@ import { box, link, when } from "./components.js";
 import { h } from "./libraries.js";
 import { members } from "./store.js";
 
-/** @import { Query } from "./api.js" */
+/** @import { Pace, Query } from "./api.js" */
 /** @import { Content } from "./libraries.js" */
-/** @import { Problem, ProblemList } from "../../monitoring/problems/mod.ts" */
+/** @import { Problem, Health } from "../../monitoring/health/mod.ts" */
 
 const SEVERITY_TONES = { critical: "bad", warning: "doubtful", advice: "neutral" };
 
@@ -21,9 +21,24 @@ const TABS = {
   CRON_BLOCKED: "/cron",
 };
 
-/** @returns {Query<ProblemList>} */
-export function useProblems() {
-  return useQuery("problems");
+/**
+ * @param {Pace<Health>} [pace]
+ * @returns {Query<Health>}
+ */
+export function useProblems(pace) {
+  return useQuery("problems", undefined, undefined, pace);
+}
+
+/**
+ * An application's state, as `muster status` words it.
+ *
+ * @param {string} app
+ * @param {Health | undefined} health
+ */
+export function stateBadge(app, health) {
+  const state = health?.apps.find(({ name }) => name === app)?.state;
+  const tone = state?.tone === "gone" ? "neutral" : state?.tone;
+  return state && h("span", { class: `badge ${tone}`, "data-state": state.text }, state.text);
 }
 
 /**
@@ -42,7 +57,7 @@ export function problemsOf(app, problems = []) {
 /**
  * What replaces an empty list of problems. While a report is missing, the list proves nothing.
  *
- * @param {ProblemList["missing"]} missing
+ * @param {Health["missing"]} missing
  * @param {string} allClear
  */
 export function emptyState(missing, allClear) {
@@ -68,8 +83,8 @@ export function problemList(problems, labelOf) {
       `item dot ${SEVERITY_TONES[root.severity]}`,
       box(
         "problem",
-        textOf(root),
-        effects.length > 0 && h("ul", null, effects.map((each) => h("li", null, textOf(each)))),
+        linkOf(root),
+        effects.length > 0 && h("ul", null, effects.map((each) => h("li", null, linkOf(each)))),
         box(
           "next",
           labelOf?.(root),
@@ -83,10 +98,14 @@ export function problemList(problems, labelOf) {
 }
 
 /** @param {Problem} problem */
-function textOf(problem) {
-  const text = problem.detail ? `${problem.message}: ${problem.detail}` : problem.message;
+export function textOf({ message, detail }) {
+  return detail ? `${message}: ${detail}` : message;
+}
+
+/** @param {Problem} problem */
+function linkOf(problem) {
   const route = routeOf(problem);
-  return route ? link(route, text) : text;
+  return route ? link(route, textOf(problem)) : textOf(problem);
 }
 
 /** @param {Problem} problem */

@@ -16,6 +16,7 @@ import { store, update } from "./store.js";
  * @property {Range} range
  * @property {SeenMark[]} marks Those within the range, oldest first.
  * @property {SeenMark | undefined} incident The latest, even if it is before the range.
+ * @property {SeenMark | undefined} recovery The end of that incident, if it has one.
  * @property {boolean} isRecorded Whether any member stores a history.
  * @property {string} missing What the points lack; empty if they are complete.
  *
@@ -50,6 +51,12 @@ export function useHistory(path, app) {
   const marks = (stored.data?.marks ?? [])
     .filter((mark) => app === undefined || mark.kind === "failover" || (mark.app ?? app) === app);
   const incident = marks.findLast(({ tone }) => tone === "bad");
+  const recovery = incident?.subject === undefined
+    ? undefined
+    : marks.find((mark) =>
+      mark.tone === "good" && mark.subject === incident.subject && mark.kind === incident.kind &&
+      mark.time >= incident.time
+    );
   const isRecorded = Boolean(stored.data?.recorded.length);
   const range = chosen ?? (isRecorded ? rangeThatShows(incident) : LIVE);
   const storedPath = `${path}${path.includes("?") ? "&" : "?"}range=${range.name}`;
@@ -66,6 +73,7 @@ export function useHistory(path, app) {
     range,
     marks: marks.filter((mark) => isWithin(range, mark)),
     incident,
+    recovery,
     isRecorded,
     missing: error?.code ? error.message : missingText(data ?? {}),
   };

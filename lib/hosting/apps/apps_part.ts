@@ -29,7 +29,7 @@ import { STORE_SERVICE, type StoreCall, type StoreReply } from "./patroni_store/
 import type { Commands, CommandSource } from "./exec/mod.ts";
 import type { AppDependencies } from "./dependencies.ts";
 import { DEPLOY_CALL_MS, REMOVAL_CHECK_MS, STREAM_READ_PAUSE_MS } from "./limits.ts";
-import type { Driver, MasterDependencies, OutageCause, VolumeRestores } from "./master/mod.ts";
+import type { Driver, MasterDependencies, VolumeRestores } from "./master/mod.ts";
 import {
   APPLICATIONS,
   type AppOp,
@@ -313,13 +313,11 @@ export class Apps implements Part {
     return this.#driver.current?.metrics() ?? [];
   }
 
-  /** The programs that are not known to serve, by `APP/PROGRAM`. Only the master can tell. */
-  outages(): ReadonlyMap<string, OutageCause> | undefined {
-    if (!this.#below.consensus.isLeading) return undefined;
-    const apps = [...this.records.keys()].filter((app) => !this.#below.hold.holds(`app:${app}`));
-    if (apps.length === 0) return new Map();
+  /** Whether a program may be down, which is worth a survey. Only the master can tell. */
+  lacksInstances(): boolean {
     const assessment = this.#driver.current?.assess();
-    return assessment && new Map(apps.flatMap((app) => assessment.outages(app)));
+    return this.records.keys()
+      .some((app) => !this.#below.hold.holds(`app:${app}`) && assessment?.lacksInstances(app));
   }
 
   get #dependencies(): MasterDependencies {

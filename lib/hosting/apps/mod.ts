@@ -71,4 +71,3 @@ export { withoutOldMembers } from "./restored_apps.ts";
 export { isSharedSecret, namedSecrets, programSecrets, proxySecrets } from "./secret_scope.ts";
 export type * from "./sync.ts";
 export { HOOK_MS } from "./limits.ts";
-export type { OutageCause } from "./master/mod.ts";

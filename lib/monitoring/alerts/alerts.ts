@@ -2,7 +2,7 @@ import { ClusterError, messageOf, otherMaster } from "../../base/core/mod.ts";
 import type { NodeContext, Part, SystemServices } from "../../base/part/mod.ts";
 import type { ServedCall } from "../../base/rpc/mod.ts";
 import { ALERTS_OWNER } from "../../hosting/secrets/mod.ts";
-import type { ChannelsReport } from "../problems/mod.ts";
+import type { ChannelsReport } from "../health/mod.ts";
 import { ALERTS_TABLE } from "./alerts_table.ts";
 import type { AlertsDependencies, AlertsParts } from "./dependencies.ts";
 import {
@@ -91,8 +91,8 @@ export class Alerts implements Part {
   }
 
   /**
-   * Builds the `ChannelsReport`: each channel's status, the silences, and when each open problem
-   * began. A member that does not replicate the state asks the master for it.
+   * Builds the `ChannelsReport`: each channel's status, and the silences. A member that does not
+   * replicate the state asks the master for it.
    */
   async #report(signal: AbortSignal): Promise<ChannelsReport> {
     const { consensus, state, secrets, table } = this.#dependencies;
@@ -102,7 +102,7 @@ export class Alerts implements Part {
         (service, body) => state.leaderCalls.call(service, body, ALERTS_REQUEST_MS, signal, true),
       );
     }
-    const { recipients, ledger, silences } = table.copy.record;
+    const { recipients, silences } = table.copy.record;
     const channels = secrets.own(ALERTS_OWNER).map(({ name, isExposed = false }) => {
       const { failingSince, error } = recipients.find((each) => each.name === name) ?? {};
       const { kind } = JSON.parse(secrets.ownValue(ALERTS_OWNER, name) ?? "{}");
@@ -114,12 +114,7 @@ export class Alerts implements Part {
         ...failingSince && error ? { failingSince, error } : {},
       };
     });
-    const open = ledger?.tracked.filter(({ goneSince }) => goneSince === null) ?? [];
-    return {
-      channels,
-      since: Object.fromEntries(open.map(({ id, since }) => [id, since])),
-      silences: silences.map(({ subject, until }) => ({ subject, until })),
-    };
+    return { channels, silences: silences.map(({ subject, until }) => ({ subject, until })) };
   }
 
   #load(): Promise<Sender> {

@@ -7,6 +7,7 @@ import type { Secrets } from "../../hosting/secrets/mod.ts";
 import type { VoterKeys } from "../../cluster/security/mod.ts";
 import type { AgreedTable, SharedState } from "../../cluster/state/mod.ts";
 import type { MembersView } from "../../base/wire/mod.ts";
+import type { HealthWatch } from "../health_watch/mod.ts";
 import type { HistoryPart } from "../history/mod.ts";
 import type { AlertsTable, AlertsWrite } from "./alerts_table.ts";
 
@@ -26,6 +27,8 @@ export interface AlertsParts {
   readonly apps: { readonly records: ReadonlyMap<string, unknown> };
   /** Whether this is a restored cluster that has not been resumed. */
   readonly hold: { readonly isHeld: boolean };
+  /** Finds the problems. */
+  readonly health: Pick<HealthWatch, "survey">;
   /** Keeps the alerts that were sent, for the console. */
   readonly history: Pick<HistoryPart, "share">;
   /** Says who may vote. */

@@ -1,6 +1,6 @@
 /** The services for alerts besides the one for operators. */
 import { reply, shape, singleService, unchecked } from "../../base/core/shapes/mod.ts";
-import type { ChannelsReport } from "../problems/mod.ts";
+import type { ChannelsReport } from "../health/mod.ts";
 import { type AlertReply, type AlertRequest, ALERTS_SERVICE } from "./protocol/mod.ts";
 
 /**

@@ -13,8 +13,6 @@ export const MARKS_PER_KIND = 384;
 export const SAME_MARK_MS = 90_000;
 /** Milliseconds between outage checks. Two in a row must see one, which rules out an election. */
 export const OUTAGE_CHECK_MS = 5_000;
-/** Milliseconds that a program may be unready without a crash: it may wait for a slow database. */
-export const UNREADY_GRACE_MS = 120_000;
 /** Milliseconds between measurements of a host that runs no program: each starts a process. */
 export const IDLE_USAGE_MS = 600_000;
 /** Bytes of one read: parsing them takes a few milliseconds at most. */
@@ -23,7 +21,7 @@ export const HISTORY_BLOCK_BYTES = 262_144;
 export const HISTORY_WAITING_TASKS = 512;
 /** Milliseconds that a stopping node waits for its last writes: a disk may hang. */
 export const HISTORY_STOP_MS = 1_000;
-/** Other members that get a copy of an alert's mark: all the rest of seven voters. */
+/** Other members that get a copy of the master's mark: all the rest of seven voters. */
 export const MARK_COPIES = 6;
-/** Milliseconds for a voter to take a copy of an alert's mark: it answers from memory. */
+/** Milliseconds for a voter to take a copy of a mark: it answers from memory. */
 export const SHARE_MARK_MS = 5_000;

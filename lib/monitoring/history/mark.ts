@@ -22,12 +22,14 @@ export interface Mark {
   readonly text: string;
   /** Set if it concerns only this application. */
   readonly app?: string;
+  /** What went down or recovered. It links the start of an incident to its end. */
+  readonly subject?: string;
 }
 
 /** Whether a value from the disk or from another member is a mark. */
 export function isMark(value: unknown): value is Mark {
   if (!isJsonObject(value)) return false;
-  const { time, kind, tone, label, text, app = "" } = value;
+  const { time, kind, tone, label, text, app = "", subject = "" } = value;
   return isInteger(time) && MARK_KINDS.includes(kind as MarkKind) && TONES.includes(tone) &&
-    [label, text, app].every((each) => typeof each === "string");
+    [label, text, app, subject].every((each) => typeof each === "string");
 }

@@ -39,15 +39,13 @@ const FIELDS: ReadonlyMap<string, Fields> = new Map(Object.entries<Fields>({
   cluster: {
     membersDown: "peak",
     withoutMaster: "share",
-    programsDown: "share",
+    programsDown: "peak",
     calls: "count",
     failures: "count",
     p50Ms: "peak",
     p99Ms: "peak",
     commitMs: "peak",
     ...WEB,
-    // The master's count, which includes the programs of members that are down.
-    programsUnserved: "peak",
   },
   member: { cpu: "peak", memory: "peak", disk: "peak" },
   app: { ...USAGE, ...WEB },

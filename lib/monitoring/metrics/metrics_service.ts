@@ -26,11 +26,13 @@ export class MetricsService implements Part {
   readonly #ports: Ports;
   readonly #startedAt: Millis;
   readonly #parts: () => Iterable<Part>;
+  readonly #onScrape: () => void;
   #own: OwnNumbers | undefined;
   #isStopped = false;
 
-  /** `parts` returns the parts to collect from. */
-  constructor(ports: Ports, parts: () => Iterable<Part>) {
+  /** `parts` returns the parts to collect from. `onScrape` is told of each request for all. */
+  constructor(ports: Ports, parts: () => Iterable<Part>, onScrape: () => void = () => {}) {
+    this.#onScrape = onScrape;
     this.#ports = ports;
     this.#startedAt = ports.clock.now();
     this.#parts = parts;
@@ -46,8 +48,10 @@ export class MetricsService implements Part {
   }
 
   async #answer(request: Json): Promise<Json> {
+    const scope = scopeOf(request);
+    if (scope === "all") this.#onScrape();
     this.#own ??= await this.#begin();
-    return await this.#own.answer([...this.#parts()], scopeOf(request));
+    return await this.#own.answer([...this.#parts()], scope);
   }
 
   async #begin(): Promise<OwnNumbers> {

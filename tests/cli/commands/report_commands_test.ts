@@ -59,8 +59,9 @@ Deno.test("status is reworded in a table, and unchanged as JSON", async () => {
     consensus: { role: "leader", term: 3, lag: { bob: 2 }, state: "whole" },
   };
   const answer = telling({ members: membersAnswer({ ada: "alive" }), status });
-  const { out } = await runWith(["status"], answer);
-  assertEquals(out.split("\n").map((line) => line.split(/ {2,}/)), [
+  const countersOf = async (told: typeof answer) =>
+    (await runWith(["status", "--verbose"], told)).out.split("\n\n").at(-1)!.split("\n");
+  assertEquals((await countersOf(answer)).map((line) => line.split(/ {2,}/)), [
     ["id", idOf(0)],
     ["name", "node0"],
     ["master", "ada"],
@@ -79,7 +80,7 @@ Deno.test("status is reworded in a table, and unchanged as JSON", async () => {
     ],
   };
   const other = telling({ members: membersAnswer({}), status: { health: 2, engine } });
-  assertEquals((await runWith(["status"], other)).out.split("\n").slice(1), [
+  assertEquals((await countersOf(other)).slice(1), [
     "health     2: lagging, so probe timeouts are extended",
     "state      in etcd, under /muster",
     "endpoints  a:1 (answers, leads etcd), b:1 (silent: refused), c:1 (silent)",

@@ -32,6 +32,7 @@ const OPERATIONS: Readonly<Record<string, Json[]>> = {
   "muster.backup": [{ op: "begin" }, { op: "chunk", backup: 1, part: 0 }],
   "muster.errors": [{ service: "greet" }],
   "muster.exec": [{ app: "a", command: ["true"] }],
+  "muster.health": [{}, { isAlarm: true }],
   "muster.history": [{ range: "3h" }],
   "muster.node": ["status", "leave", "reload-config"].map((type) => ({ type })),
   "muster.policy": ["set", "del"].map((op) => ({ op, service: "greet" })),

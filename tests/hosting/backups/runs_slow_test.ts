@@ -63,7 +63,7 @@ Deno.test(
         Deno.writeTextFileSync(`${folder}/stuck`, "");
         const running = site.ok("backups run");
         try {
-          await site.until("status", /db\/dump: .*the next has been running for/);
+          await site.until("status --verbose", /db\/dump: .*the next has been running for/);
           assert(partsOf(2).includes("volume:wiki/pages"));
         } finally {
           Deno.removeSync(`${folder}/stuck`);

@@ -17,7 +17,7 @@ import {
   Outbox,
 } from "../../../lib/monitoring/alerts/ledger/mod.ts";
 import type { Silence } from "../../../lib/monitoring/alerts/protocol/mod.ts";
-import type { Problem, ProblemList } from "../../../lib/monitoring/problems/mod.ts";
+import type { Findings, Problem } from "../../../lib/monitoring/health/mod.ts";
 
 const DAY = 86_400;
 
@@ -52,7 +52,7 @@ class Timeline {
   now = 0;
 
   /** Lets `seconds` pass, during which a survey finds these problems every `step` seconds. */
-  pass(seconds: number, problems: Problem[] = [], rest: Partial<ProblemList> = {}): this {
+  pass(seconds: number, problems: Problem[] = [], rest: Partial<Findings> = {}): this {
     for (const end = this.now + seconds; this.now < end; this.now += this.step) {
       const time = this.now * 1_000;
       const list = { time, problems, events: [], missing: [], isHeld: false, ...rest };
@@ -100,7 +100,7 @@ Deno.test("brief problems, advice, planned work and paused clusters send nothing
   const planned = { ...WEB, planned: { kind: "deploy", subject: WEB.subject, since: 0 } } as const;
   const timeline = new Timeline().pass(55, [WEB]).pass(345).pass(55, [WEB]).pass(345, [advice])
     .pass(100, [HOST], { isHeld: true }).pass(600, [planned]);
-  assertEquals(timeline.pass(100, [advice, EFFECT]).sent, ["1560 firing web"]);
+  assertEquals(timeline.pass(100, [advice, WEB]).sent, ["1560 firing web"]);
 });
 
 Deno.test("a new master sends a pending alert on time, but delays an overdue one by 30 s", () => {

@@ -1,7 +1,8 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { assertEquals } from "@std/assert";
-import type { Metric } from "../../../lib/base/core/mod.ts";
+import { type Metric, Signal } from "../../../lib/base/core/mod.ts";
 import { SYSTEM_FILES } from "../../../lib/base/io/disk/mod.ts";
+import type { OutageChange } from "../../../lib/monitoring/health/mod.ts";
 import { OUTAGE_CHECK_MS } from "../../../lib/monitoring/history/limits.ts";
 import type { Mark } from "../../../lib/monitoring/history/mod.ts";
 import { mergeMarks, mergeSteps } from "../../../lib/monitoring/history/reading/merge.ts";
@@ -20,7 +21,14 @@ class Member {
     electorate: { mayVote: (id: string) => id !== "an observer" },
   };
   readonly records = new Map<string, object>();
+  readonly health = {
+    programsDown: 0,
+    alarms: 0,
+    onOutage: new Signal<[OutageChange]>(),
+    alarm: () => void this.health.alarms++,
+  };
   readonly recorder: Recorder;
+  lacksInstances = (): boolean => false;
   metrics: Metric[] = [];
   processGroups = [[1, "shop/web"]];
   emit: (event: object) => void = () => {};
@@ -39,9 +47,20 @@ class Member {
         },
       },
     };
-    const silent = { membership: { metrics: () => [] }, stats: {}, queues: {}, disk: {} };
+    const silent = {
+      membership: { metrics: () => [], members: () => [] },
+      stats: {},
+      queues: {},
+      disk: {},
+    };
     const workers = { metrics: () => this.metrics, processGroups: () => this.processGroups };
-    const sources = { ...silent, workers, consensus: this.consensus, apps: this };
+    const sources = {
+      ...silent,
+      workers,
+      consensus: this.consensus,
+      apps: this,
+      health: this.health,
+    };
     this.recorder = new Recorder(node as never, sources as never, SYSTEM_FILES, folder);
   }
 
@@ -73,30 +92,30 @@ Deno.test("an outage of 20 seconds shows in the week's view, and an election doe
     ada.consensus.leader = undefined;
     await ada.run(5);
     ada.consensus.leader = "ada";
-    ada.metrics = [["muster_program_unready", 1, { program: "shop/web" }]];
-    ada.emit({ event: "program", program: "shop/web", change: "crashed" });
+    ada.health.programsDown = 1;
+    ada.health.onOutage.emit({ program: "shop/web", since: 5_000 });
     await ada.run(20);
-    ada.metrics = [];
+    ada.health.programsDown = 0;
+    ada.health.onOutage.emit({ program: "shop/web", since: 5_000, endedAt: 25_000 });
     await ada.run(155);
     assertEquals(await ada.series("3h", "cluster", "programsDown"), [1, 0, 0]);
     assertEquals(await ada.series("7d", "cluster", "programsDown"), [1]);
     assertEquals(await ada.series("7d", "cluster", "withoutMaster"), [0]);
-    assertEquals(await ada.marks(), [
-      "10 shop/web had no ready worker",
-      "30 shop/web stopped failing",
-    ]);
+    assertEquals(await ada.marks(), ["5 shop/web went down", "25 shop/web recovered after 20s"]);
   }));
 
-Deno.test("a program that has not crashed may take a while to start", () =>
+Deno.test("a member alarms the master only while a program may be down", () =>
   inFolder(async (folder) => {
     const ada = new Member(folder);
-    ada.emit({ event: "program", program: "shop/web", change: "crashed" });
-    await ada.run(5);
+    ada.metrics = [["muster_program_unready", 0, { program: "shop/web" }]];
+    await ada.run(10);
+    assertEquals(ada.health.alarms, 0);
     ada.metrics = [["muster_program_unready", 1, { program: "shop/web" }]];
-    await ada.run(60);
-    assertEquals(await ada.marks(), []);
-    await ada.run(120);
-    assertEquals(await ada.marks(), ["10 shop/web had no ready worker"]);
+    await ada.run(10);
+    ada.metrics = [];
+    ada.lacksInstances = () => true;
+    await ada.run(5);
+    assertEquals([ada.health.alarms, await ada.marks()], [3, []]);
   }));
 
 Deno.test("an idle member wakes once a minute, and still notices a lost master", () =>

@@ -126,7 +126,7 @@ export async function stuck(site: Site): Promise<void> {
     return /partial, without volume:archive\/first$/.test(await site.ok("backups list"));
   });
   assertMatch(
-    (await site.run("status")).err,
+    await site.ok("status --verbose"),
     /archive\/first: none; the next has been running for/,
   );
   Deno.writeTextFileSync(`${site.volumes}/../archive/first/data/go`, "");

@@ -1,6 +1,6 @@
 /** Setting up the servers, and deploying Compose projects from the laptop. */
 import { assert, assertEquals } from "@std/assert";
-import type { ProblemList } from "../../../lib/monitoring/problems/mod.ts";
+import type { Health } from "../../../lib/monitoring/health/mod.ts";
 import type { Fleet } from "../images/fleet.ts";
 import { ADMIN_ID } from "../machines/images.ts";
 import type { Lab } from "../machines/lab.ts";
@@ -94,7 +94,7 @@ export async function withoutRestarts(
 export function awaitNoProblem(laptop: Laptop, expected = ["NO_CHANNEL"]): Promise<void> {
   return until(async () => {
     const status = JSON.parse(await laptop.run("muster status --json"));
-    const { problems, missing }: ProblemList = status.attention;
+    const { problems, missing }: Health = status.attention;
     assertEquals(problems.filter(({ code }) => !expected.includes(code)), []);
     // A single run cannot compare counters over time.
     assertEquals(missing, ["counters"]);

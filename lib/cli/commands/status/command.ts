@@ -26,19 +26,11 @@ import { EXIT } from "../../exit_code.ts";
 import { CLIENT_FLAGS } from "../../arguments/flag_values.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import { withClient } from "../../access/with_client.ts";
-import {
-  findProblems,
-  gatherReports,
-  hasLiveApps,
-  ownReports,
-  type Reports,
-} from "../../../monitoring/problems/mod.ts";
-import { problemLines } from "../../output/problem_lines.ts";
-import { deployStatus, replicationLines, standbyLines } from "../../programs/deploy_status.ts";
-import { backupLines } from "../../programs/backup_status.ts";
-import { riskLines } from "../../programs/why_program.ts";
-import { oneHostLines } from "./findings.ts";
-import { overviewLines } from "./overview.ts";
+import { assess, ownReports, takeSnapshot } from "../../../monitoring/health/mod.ts";
+import { OVERVIEW_LINES } from "../../limits.ts";
+import { healthFields, isolatingMembers } from "./document.ts";
+import { attentionLines } from "./findings.ts";
+import { detailLines, overviewLines } from "./overview.ts";
 
 /** `muster status`: an overview of the cluster, or the contacted node's counters. */
 export const statusCommand: Command = {
@@ -46,23 +38,21 @@ export const statusCommand: Command = {
   summary: "show whether everything is all right",
   usage: ["status [--verbose] [--cluster]"],
   flags: [
-    { name: "verbose", summary: "show the node's counters instead of the overview" },
+    { name: "verbose", summary: "also show each risk and backup, and the node's counters" },
     { name: "cluster", summary: "query every member and print one row each" },
     ...CLIENT_FLAGS,
   ],
-  details:
-    "On a terminal, shows problems first, then hosts, applications, databases, backups and " +
-    "alerts. With --verbose, or in a pipe, it shows the contacted node's own view instead. " +
-    "There, health is 0 when the node responds on time, and grows with its delays. On the " +
-    "master, lag is the number of log entries that each replica is behind. notes warn of " +
-    "problems such as a lost or fragile quorum. isolating lists the members with --isolate. " +
-    "Standard error then shows what would stop if a member failed, the age of backups, and the " +
-    "cluster's problems with their causes. The exit code is 0 whenever the node answers; use " +
-    "muster health for health checks. --cluster queries every member that is not dead, and " +
-    "exits with 1 if any does not answer within --timeout.",
+  details: "Shows problems first, then hosts, applications, databases, backups and alerts. On a " +
+    "terminal, it folds healthy rows to fit the screen. --verbose adds what would stop if a " +
+    "member failed, the age of each volume's backup, and the contacted node's counters. There, " +
+    "health is 0 when the node responds on time, and grows with its delays. On the master, lag " +
+    "is the number of log entries that each replica is behind. isolating lists the members with " +
+    "--isolate. The exit code is 0 whenever the node answers; use muster health for health " +
+    "checks. --cluster queries every member that is not dead, and exits with 1 if any does not " +
+    "answer within --timeout.",
   examples: [
     ["muster status", "problems, hosts, applications and backups"],
-    ["muster status --verbose", "the counters of the node on port 8001"],
+    ["muster status --verbose", "with the counters of the node on port 8001"],
     ["muster status --cluster", "version, term, lag and uptime of each member"],
     ["muster status --clusterip 127.0.0.1:8002 --json", "another node, as JSON"],
   ],
@@ -70,25 +60,25 @@ export const statusCommand: Command = {
   async run(args, context) {
     const { output } = context;
     if (args.isOn("cluster")) return await showCluster(args, context);
-    const { id, reports } = await withClient(args, context, async (access) => ({
+    const { id, snapshot } = await withClient(args, context, async (access) => ({
       id: access.client.target.id,
-      reports: await gatherReports(access, context.ports().clock, await ownReports(access)),
+      snapshot: await takeSnapshot(access, context.ports().clock),
     }));
-    const { isolating, ...deploys } = deployStatus(reports);
-    const names = new Map(reports.view.members.map(({ id, name }) => [id, name]));
-    const shown = { id, ...reports.status, ...isolating && { isolating } };
+    const health = assess(snapshot);
     if (args.isOn("json")) {
-      output.out(jsonLine({ ...shown, ...deploys, attention: findProblems(reports) }));
-    } else if (output.isTerminal && !args.isOn("verbose")) {
-      output.out(overviewLines(reports, paletteFor(true, output.columns)).join("\n"));
-    } else {
-      // Show member IDs as names, except in the node's own `id` field.
-      const nameOf = (text: string, key: string) => key === "id" ? text : names.get(text) ?? text;
-      output.out(
-        keyValueTable(forPeople(shown), paletteFor(output.isTerminal, output.columns), nameOf),
-      );
-      await printFindings(reports, names.size, context);
+      output.out(jsonLine({ id, ...snapshot.status, ...healthFields(snapshot, health) }));
+      return EXIT.done;
     }
+    const paint = paletteFor(output.isTerminal, output.columns);
+    const room = output.isTerminal && !args.isOn("verbose") ? OVERVIEW_LINES : Infinity;
+    output.out(overviewLines(snapshot, health, paint, room).join("\n"));
+    if (!args.isOn("verbose")) return EXIT.done;
+    const isolating = isolatingMembers(snapshot);
+    const counters = forPeople({ id, ...snapshot.status, ...isolating && { isolating } });
+    // Show member IDs as names, except in the node's own `id` field.
+    const names = new Map(snapshot.view.members.map(({ id, name }) => [id, name]));
+    const nameOf = (text: string, key: string) => key === "id" ? text : names.get(text) ?? text;
+    output.out([...detailLines(snapshot), "", keyValueTable(counters, paint, nameOf)].join("\n"));
     return EXIT.done;
   },
 };
@@ -97,7 +87,7 @@ export const statusCommand: Command = {
 async function showCluster(args: ParsedArguments, context: CommandContext): Promise<number> {
   const { output } = context;
   const { clock } = context.ports();
-  const { view, health, rows, reports } = await withClient(
+  const { view, health, rows, snapshot } = await withClient(
     args,
     context,
     async (access) => {
@@ -105,11 +95,11 @@ async function showCluster(args: ParsedArguments, context: CommandContext): Prom
       const everybody = own.view;
       const view = filterMembers(everybody, { state: undefined, tags: {} });
       const relay = "refer" in context.ports() ? access.client : undefined;
-      const [statuses, numbers, reports] = await Promise.all([
+      const [statuses, numbers, snapshot] = await Promise.all([
         clusterStatus(context.ports(), view, access.timeoutMs, relay),
         // The contacted member may reach fewer members than we do; their statistics are omitted.
         new ClusterNumbers(clock).look(access).then(({ members }) => members, () => []),
-        gatherReports(access, clock, own),
+        takeSnapshot(access, clock, { own }),
       ]);
       const byId = new Map(numbers.map((each) => [each.member.id, each.numbers]));
       const rows = statuses.map((row) => ({ ...row, numbers: byId.get(row.id) ?? null }));
@@ -117,25 +107,15 @@ async function showCluster(args: ParsedArguments, context: CommandContext): Prom
         view,
         health: clusterHealth(everybody, timeOfView(everybody, clock.wallTime())),
         rows,
-        reports,
+        snapshot,
       };
     },
   );
   const { cluster, master, term } = view;
-  const { isolating, ...deploys } = deployStatus(reports);
+  const found = assess(snapshot);
   if (args.isOn("json")) {
-    output.out(
-      jsonLine({
-        cluster,
-        master,
-        term,
-        health,
-        members: rows,
-        ...isolating && { isolating },
-        ...deploys,
-        attention: findProblems(reports),
-      }),
-    );
+    const fields = healthFields(snapshot, found);
+    output.out(jsonLine({ cluster, master, term, health, members: rows, ...fields }));
   } else {
     const paint = paletteFor(output.isTerminal, output.columns);
     const above = output.isTerminal
@@ -143,37 +123,14 @@ async function showCluster(args: ParsedArguments, context: CommandContext): Prom
       : master === null
       ? [NO_MASTER]
       : [];
-    output.out([...above, clusterStatusTable(rows, paint, isolating)].join("\n"));
-    await printFindings(reports, health.members, context);
+    output.out([...above, clusterStatusTable(rows, paint, isolatingMembers(snapshot))].join("\n"));
+    // On standard error, because scripts read the table.
+    const attention = attentionLines(snapshot, found, paletteFor(false, undefined));
+    await output.flush();
+    if (attention.length > 0) output.err(attention.join("\n"));
   }
   const isSilent = ({ state, error }: MemberStatus) => error !== null && state !== "dead";
   return rows.some(isSilent) ? EXIT.failed : EXIT.done;
-}
-
-/** On standard error, because scripts read the tables. */
-async function printFindings(
-  reports: Reports,
-  memberCount: number,
-  { output }: CommandContext,
-): Promise<void> {
-  const { risks = [], replicated, standbys, backups } = deployStatus(reports);
-  const found = findProblems(reports);
-  const failovers = found.events.filter(({ code }) => code === "STANDBY_PROMOTED");
-  // Node notes and single points of failure are printed separately, so they are left out here.
-  const problems = found.problems
-    .filter(({ code }) => code !== "NODE_NOTE" && code !== "SINGLE_POINT_OF_FAILURE");
-  const lines = [
-    ...replicationLines(replicated).map(sanitize),
-    ...standbyLines(standbys).map(sanitize),
-    ...failovers.map(({ message }) => sanitize(message)),
-    ...memberCount > 1 ? riskLines(risks) : [],
-    ...backupLines(backups),
-    ...problemLines(problems, reports.time),
-    ...hasLiveApps(reports) ? oneHostLines(reports) : [],
-  ];
-  if (lines.length === 0) return;
-  await output.flush();
-  output.err(lines.join("\n"));
 }
 
 /**

@@ -1,14 +1,15 @@
 import { DEPLOYS_TAG } from "../../../hosting/apps/protocol/mod.ts";
 import {
   command,
+  type Health,
   namesText,
+  needsAttention,
   notesOf,
   type Problem,
-  type ProblemList,
-  type Reports,
-} from "../../../monitoring/problems/mod.ts";
+  problemText,
+  type Snapshot,
+} from "../../../monitoring/health/mod.ts";
 import { SHOWN_PROBLEMS } from "../../limits.ts";
-import { problemLines, problemText } from "../../output/problem_lines.ts";
 import { displayWidth, formatAge, type Paint, sanitize, wrapText } from "../../terminal/mod.ts";
 
 /** By problem code, the advice that is merged into one line for all hosts. The last is on top. */
@@ -20,11 +21,6 @@ const PENDING_UPDATES: ReadonlyMap<string, string> = new Map([
 /** The advice that other sections of the overview give. */
 const SHOWN_ELSEWHERE = ["NODE_NOTE", "SINGLE_POINT_OF_FAILURE", "NO_BACKUPS", "NO_CHANNEL"];
 
-/** Whether a problem is a root cause, and more than advice. */
-export function needsAttention({ cause, severity }: Problem): boolean {
-  return cause === undefined && severity !== "advice";
-}
-
 /**
  * The problems, the contacted member's notes, and recent events. Notes have no severity, and are
  * shown here because some are urgent, such as that the data directory was removed.
@@ -32,27 +28,38 @@ export function needsAttention({ cause, severity }: Problem): boolean {
  * @param effectRoom how many effects of a root cause are listed.
  */
 export function attentionLines(
-  reports: Reports,
-  found: ProblemList,
-  effectRoom: number,
+  snapshot: Snapshot,
+  found: Health,
   paint: Paint,
+  effectRoom = SHOWN_PROBLEMS,
 ): string[] {
-  const problems = found.problems
-    .filter((each) => each.code !== "NODE_NOTE" && (each.cause || needsAttention(each)))
-    .map(forTerminal);
+  const effects = Map.groupBy(
+    found.problems.filter(({ code }) => code !== "NODE_NOTE"),
+    ({ cause }) => cause,
+  );
+  const problems = firstLines(found.problems.filter(needsAttention), (root) => {
+    const { id, message, next, since, planned } = root;
+    const age = since === null ? [] : [`for ${formatAge(Math.max(0, found.time - since))}`];
+    const remarks = [...age, ...planned ? [`planned: ${planned.kind}`] : []].join(", ");
+    return [
+      problemText(root) + (remarks && ` (${remarks})`),
+      ...effectLines(effects.get(id) ?? [], effectRoom).map((line) => `  ${line}`),
+      ...message.includes(next) ? [] : [`  Next: ${next}`],
+    ];
+  });
   const events = found.events.toSorted((a, b) => b.at - a.at).slice(0, SHOWN_PROBLEMS)
     .map(({ message, at }) => `${message} (${formatAge(found.time - at)} ago)`);
   return [
-    ...problemLines(problems, found.time, effectRoom),
-    ...section("Warnings:", notesOf(reports)),
+    ...section("Needs attention:", problems),
+    ...section("Warnings:", notesOf(snapshot)),
     ...section("In the last hour:", events),
   ].flatMap((line) => fitted(line, paint));
 }
 
 /** Up to `room` pieces of advice, each with its command. Pending reboots and restarts are first. */
 export function adviceLines(
-  reports: Reports,
-  { problems }: ProblemList,
+  snapshot: Snapshot,
+  { problems }: Health,
   room: number,
   paint: Paint,
 ): string[] {
@@ -73,7 +80,7 @@ export function adviceLines(
     const hosts = advice.filter(({ code }) => code === pending).map(({ subject }) => subject.name);
     if (hosts.length === 0) continue;
     const text = `${namesText(hosts)} ${hosts.length === 1 ? "needs" : "need"} ${need}`;
-    const isEveryHost = hosts.length === reports.view.members.length;
+    const isEveryHost = hosts.length === snapshot.view.members.length;
     pieces.unshift(withCommand(text, command("machine", "reboot", ...isEveryHost ? [] : hosts)));
   }
   const shown = pieces.slice(0, Math.max(1, room));
@@ -83,7 +90,7 @@ export function adviceLines(
 }
 
 /** Says what three hosts would add, if the cluster has one. */
-export function oneHostLines({ view }: Reports, paint?: Paint): string[] {
+export function oneHostLines({ view }: Snapshot, paint: Paint): string[] {
   const hosts = view.members.filter(({ tags, removed, superseded }) =>
     DEPLOYS_TAG in tags && !removed && !superseded
   );
@@ -93,13 +100,27 @@ export function oneHostLines({ view }: Reports, paint?: Paint): string[] {
     "replicated databases lose no commit",
     "Next: muster machine add HOST HOST",
   ]);
-  return paint === undefined ? lines : lines.flatMap((line) => fitted(line, paint));
+  return lines.flatMap((line) => fitted(line, paint));
 }
 
-/** Adds `--verbose` to the suggested command, which only then says why a renewal has failed. */
-function forTerminal(problem: Problem): Problem {
-  if (problem.code !== "MEMBER_CERTIFICATE_EXPIRING") return problem;
-  return { ...problem, next: `${problem.next} --verbose` };
+/** With less `room` than usual, the effects lose their details, and the rest share one line. */
+function effectLines(effects: readonly Problem[], room: number): string[] {
+  if (room >= SHOWN_PROBLEMS) return firstLines(effects, (effect) => [`- ${problemText(effect)}`]);
+  // The count takes a line itself.
+  const shown = effects.length <= room + 1 ? effects : effects.slice(0, room);
+  const rest = effects.slice(shown.length);
+  const lines = shown.map(({ message }) => `- ${message}`);
+  if (rest.length === 0) return lines;
+  const names = new Set(rest.map(({ subject }) => subject.app ?? subject.name));
+  const where = namesText([...names].sort());
+  return [...lines, `and ${rest.length} more, in ${where}: muster status --verbose`];
+}
+
+/** The lines of the first `SHOWN_PROBLEMS` problems, and a count of the rest. */
+function firstLines(problems: readonly Problem[], linesOf: (each: Problem) => string[]): string[] {
+  const lines = problems.slice(0, SHOWN_PROBLEMS).flatMap(linesOf);
+  const more = problems.length - SHOWN_PROBLEMS;
+  return more > 0 ? [...lines, `and ${more} more: --json lists all`] : lines;
 }
 
 function section(title: string, entries: readonly string[]): string[] {

@@ -1,13 +1,6 @@
-import type { Problem } from "../../../monitoring/problems/mod.ts";
+import { isAbnormal, type State } from "../../../monitoring/health/mod.ts";
 import { SHOWN_PROBLEMS } from "../../limits.ts";
 import { formatTable, type Paint, sanitize, wrapText } from "../../terminal/mod.ts";
-
-/** The state of a host, an application or a database. */
-export interface State {
-  /** Completes the sentence "NAME is …". */
-  readonly text: string;
-  readonly tone: "bad" | "doubtful" | "good" | "gone";
-}
 
 /** One host, application or database. Its strings are not sanitized. */
 export interface Row {
@@ -27,24 +20,10 @@ export interface Listing {
   readonly command: string;
 }
 
-/** The state of a healthy row. */
-export const OK: State = { text: "ok", tone: "good" };
 /** The cell for a value that is unknown or does not apply. */
 export const NOTHING = "-";
 
 const WORST_FIRST: readonly State["tone"][] = ["bad", "doubtful", "good", "gone"];
-
-/** The state of something that has these problems, or `undefined` if they are only advice. */
-export function stateWith(problems: readonly Problem[]): State | undefined {
-  const severities = problems.map(({ severity }) => severity);
-  if (severities.includes("critical")) return { text: "failing", tone: "bad" };
-  return severities.includes("warning") ? { text: "degraded", tone: "doubtful" } : undefined;
-}
-
-/** Whether a row is neither healthy nor unused. */
-export function isAbnormal({ state: { tone } }: Row): boolean {
-  return tone === "bad" || tone === "doubtful";
-}
 
 /** Formats a table, worst rows first. Healthy rows that do not fit in `room` rows are counted. */
 export function listingLines(listing: Listing, room: number, paint: Paint): string[] {

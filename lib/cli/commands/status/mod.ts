@@ -1,11 +1,11 @@
 /**
- * The overview that `muster status` prints on a terminal: a pure function from reports to lines.
+ * `muster status`, which renders the cluster's health: see `monitoring/health`.
  *
  * | owns                                        | file            |
  * |---------------------------------------------|-----------------|
  * | `muster status`                             | `command.ts`    |
  * | the sections, and fitting them on a screen  | `overview.ts`   |
- * | the first line: is everything all right?    | `verdict.ts`    |
+ * | the fields of `--json`                      | `document.ts`   |
  * | problems, warnings, events and advice       | `findings.ts`   |
  * | the table of hosts                          | `hosts.ts`      |
  * | the tables of applications and of databases | `apps.ts`       |

@@ -1,22 +1,23 @@
 import {
   hasLiveApps,
+  type Health,
   namesText,
-  type ProblemList,
-  type Reports,
-} from "../../../monitoring/problems/mod.ts";
+  type Snapshot,
+  type State,
+  stateWith,
+} from "../../../monitoring/health/mod.ts";
 import { formatAge, formatTable, type Paint, sanitize } from "../../terminal/mod.ts";
-import { type State, stateWith } from "./listing.ts";
 
 type Summary = State & { readonly detail: string };
 
 /** A line each for backups and alerts, unless they are off and nothing is deployed. */
-export function safeguardLines(reports: Reports, found: ProblemList, paint: Paint): string[] {
+export function safeguardLines(snapshot: Snapshot, found: Health, paint: Paint): string[] {
   const summaries = {
-    Backups: backupSummary(reports, found),
-    Alerts: alertSummary(reports, found),
+    Backups: backupSummary(snapshot, found),
+    Alerts: alertSummary(snapshot, found),
   };
   const rows = Object.entries(summaries)
-    .filter(([, { text }]) => text !== "off" || hasLiveApps(reports))
+    .filter(([, { text }]) => text !== "off" || hasLiveApps(snapshot))
     .map(([title, { text, tone, detail }]) => [
       paint("heading", title),
       paint(tone, text),
@@ -26,9 +27,26 @@ export function safeguardLines(reports: Reports, found: ProblemList, paint: Pain
   return formatTable(rows, [], { columns: paint.columns, leaveOut: [], wrap: 2 }).split("\n");
 }
 
-function backupSummary(reports: Reports, { problems }: ProblemList): Summary {
-  const status = reports.backups.value;
-  if (status === undefined) return withoutReport(reports, reports.backups.error);
+/** The age of the last complete run and of each volume's backup, by the master's clock. */
+export function backupAgeLines({ backups: { value: status } }: Snapshot): string[] {
+  if (status === undefined || (status.settings === null && status.completeAt === null)) return [];
+  const { now, completeAt, volumes } = status;
+  const age = (at: number | null) =>
+    at === null ? "none" : `${formatAge(Math.max(0, now - at))} ago`;
+  const running = (since: number | undefined) =>
+    since === undefined ? "" : `; the next has been running for ${formatAge(now - since)}`;
+  return [
+    `Last complete backup: ${age(completeAt)}`,
+    ...volumes.map(({ app, name, backedUpAt, leftOut, runningSince }) =>
+      sanitize(`  ${app}/${name}: ${leftOut ? `left out (${leftOut})` : age(backedUpAt)}`) +
+      running(runningSince)
+    ),
+  ];
+}
+
+function backupSummary(snapshot: Snapshot, { problems }: Health): Summary {
+  const status = snapshot.backups.value;
+  if (status === undefined) return withoutReport(snapshot, snapshot.backups.error);
   const { settings, completeAt, now, volumes, progress } = status;
   if (settings === null) return off("muster backups setup --help");
   const facts = [
@@ -45,16 +63,16 @@ function backupSummary(reports: Reports, { problems }: ProblemList): Summary {
   return { text: "on", tone: isCovered ? "good" : "doubtful", ...fault, detail: facts.join("; ") };
 }
 
-function alertSummary(reports: Reports, { problems }: ProblemList): Summary {
-  const report = reports.channels.value;
-  if (report === undefined) return withoutReport(reports, reports.channels.error);
+function alertSummary(snapshot: Snapshot, { problems }: Health): Summary {
+  const report = snapshot.channels.value;
+  if (report === undefined) return withoutReport(snapshot, snapshot.channels.error);
   const names = report.channels.filter(({ isHeartbeat }) => !isHeartbeat).map(({ name }) => name);
   if (names.length === 0) return off("muster alerts add --help");
   const fault = stateWith(problems.filter(({ subject }) => subject.kind === "channel"));
-  const silences = report.silences.filter(({ until }) => until > reports.time);
+  const silences = report.silences.filter(({ until }) => until > snapshot.time);
   const ofEverything = silences.find(({ subject }) => subject === null);
   if (ofEverything !== undefined) {
-    const left = formatAge(ofEverything.until - reports.time);
+    const left = formatAge(ofEverything.until - snapshot.time);
     const detail = `for another ${left}; to end it: muster alerts silence 0`;
     return { text: "silenced", tone: "doubtful", detail };
   }
@@ -64,7 +82,7 @@ function alertSummary(reports: Reports, { problems }: ProblemList): Summary {
   return { text: "on", tone: "good", ...fault, detail: facts.join("; ") };
 }
 
-function withoutReport({ status }: Reports, error: string | undefined): Summary {
+function withoutReport({ status }: Snapshot, error: string | undefined): Summary {
   if (!status["security"]) return off("they need a secured cluster");
   return { text: "unknown", tone: "doubtful", detail: error ?? "this member does not report them" };
 }

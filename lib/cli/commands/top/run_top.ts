@@ -1,8 +1,15 @@
 import { ClusterError, type Message, sleep } from "../../../base/core/mod.ts";
 import type { FailoverClient } from "../../../messaging/client/mod.ts";
-import { ClusterNumbers, type NumbersView } from "../../../messaging/client/surveys/mod.ts";
+import { ClusterNumbers, type SurveyAccess } from "../../../messaging/client/surveys/mod.ts";
+import { assess, type State, takeSnapshot } from "../../../monitoring/health/mod.ts";
 import type { CommandContext } from "../../context.ts";
-import { TOP_ASK_MS, TOP_LOOK_MS, TOP_SILENCE_MS, TOP_TRY_MS } from "../../limits.ts";
+import {
+  TOP_ASK_MS,
+  TOP_HEALTH_MS,
+  TOP_LOOK_MS,
+  TOP_SILENCE_MS,
+  TOP_TRY_MS,
+} from "../../limits.ts";
 import { onScreen } from "../../output/on_screen.ts";
 import { outputRoom } from "../../output/output_room.ts";
 import { keysOf, paletteFor } from "../../terminal/mod.ts";
@@ -13,6 +20,7 @@ import {
   type TopEvent,
   type TopInput,
   topStep,
+  type TopView,
 } from "./top_model.ts";
 import { describeEvent, MemberNames, WatchEvents } from "../../../messaging/client/events/mod.ts";
 
@@ -23,8 +31,11 @@ const TRANSIENT_CODES: ReadonlySet<string> = new Set(["NO_CLUSTER", "NOT_A_MEMBE
 export class TopWatch {
   readonly #context: CommandContext;
   readonly #client: FailoverClient;
-  readonly #numbers: ClusterNumbers;
+  #numbers: ClusterNumbers;
   readonly #signal: AbortSignal;
+  #verdict: State | undefined;
+  #assessing: Promise<void> | undefined;
+  #assessAt = 0;
 
   /** Polling stops when `signal` aborts. */
   constructor(context: CommandContext, client: FailoverClient, signal: AbortSignal) {
@@ -35,33 +46,54 @@ export class TopWatch {
   }
 
   /** Fetches all members' current statistics. */
-  look(signal = this.#signal): Promise<NumbersView> {
+  async look(signal = this.#signal): Promise<TopView> {
     const patience = { timeoutMs: TOP_ASK_MS, tryMs: TOP_TRY_MS, signal };
-    return this.#client.askTogether(patience, (client, leftMs) =>
-      this.#numbers.look({
+    const view = await this.#client.askTogether(patience, async (client, leftMs) => {
+      const access: SurveyAccess = {
         client,
         timeoutMs: leftMs,
         ask: async (message) => {
           const { type: _type, id: _id, ...answer } = await client.request(message, leftMs);
           return answer;
         },
-      }));
+      };
+      const numbers = await this.#numbers.look(access);
+      if (this.#context.ports().clock.now() >= this.#assessAt) {
+        this.#assessing = this.#assess(access);
+      }
+      return numbers;
+    });
+    return { ...view, verdict: this.#verdict };
   }
 
-  /** Like `look`, but waits for the second measurement that the hosts' CPU figures need. */
-  async lookOnce(): Promise<NumbersView> {
-    const view = await this.look();
+  /** Like `look`, but waits for the verdict, and for the second measurement of the hosts' CPU. */
+  async lookOnce(): Promise<TopView> {
+    let view = await this.look();
+    await this.#assessing;
     const lacksCpu = view.members.some(({ numbers }) =>
       numbers?.host?.cores && numbers.host.cpu === null
     );
-    if (!lacksCpu) return view;
-    await sleep(this.#context.ports().clock, TOP_LOOK_MS / 2, this.#signal);
-    // A new watch reports the members' own rates over ten seconds, not those of this pause.
-    return await new TopWatch(this.#context, this.#client, this.#signal).look().catch(() => view);
+    if (lacksCpu) {
+      const { clock } = this.#context.ports();
+      await sleep(clock, TOP_LOOK_MS / 2, this.#signal);
+      // Without the first poll, the rates are the members' own over ten seconds.
+      this.#numbers = new ClusterNumbers(clock);
+      view = await this.look().catch(() => view);
+    }
+    return { ...view, verdict: this.#verdict };
+  }
+
+  /** A snapshot may take seconds, so the statistics do not wait for it. */
+  async #assess(access: SurveyAccess): Promise<void> {
+    const { clock } = this.#context.ports();
+    this.#assessAt = Infinity;
+    this.#verdict = await takeSnapshot(access, clock)
+      .then((snapshot) => assess(snapshot).verdict, () => undefined);
+    this.#assessAt = clock.now() + TOP_HEALTH_MS;
   }
 
   /** Calls `show` with the statistics every second, until aborted. */
-  async each(show: (view: NumbersView) => void): Promise<void> {
+  async each(show: (view: TopView) => void): Promise<void> {
     const { clock } = this.#context.ports();
     while (!this.#signal.aborted) {
       const nextAt = clock.now() + TOP_LOOK_MS;

@@ -1,5 +1,5 @@
 import { ClusterError, formatAge, type Millis } from "../../../base/core/mod.ts";
-import type { NumberedMember, NumbersView } from "../../../messaging/client/surveys/mod.ts";
+import type { NumberedMember } from "../../../messaging/client/surveys/mod.ts";
 import { MemberNames } from "../../../messaging/client/events/mod.ts";
 import { healthLines } from "../../output/members_table.ts";
 import {
@@ -15,7 +15,7 @@ import {
 } from "../../terminal/mod.ts";
 import { historyText } from "../../output/why_text.ts";
 import { queueLines } from "./queue_lines.ts";
-import { chosenPlace, ORDERS, shownMembers, type TopState } from "./top_model.ts";
+import { chosenPlace, ORDERS, shownMembers, type TopState, type TopView } from "./top_model.ts";
 import { hostLines, percent, programLines } from "./usage_lines.ts";
 import { webLines } from "./web_lines.ts";
 
@@ -96,7 +96,7 @@ function linesAbove({ view }: TopState, rows: number, paint: Paint): string[] {
 }
 
 /** Renders all tables as text to print once. */
-export function plainTopLines(view: NumbersView, paint: Paint): string[] {
+export function plainTopLines(view: TopView, paint: Paint): string[] {
   const members = shownMembers({ view, filter: "", order: 0 });
   return [
     ...headLines(view, paint),
@@ -113,17 +113,14 @@ function spaced(lines: readonly string[]): string[] {
 
 /** The cluster's health and totals. */
 function headLines(
-  { health, totals, term, members, losses = [] }: NumbersView,
+  { health, totals, term, verdict, losses = [] }: TopView,
   paint: Paint,
   sentenceLines = Infinity,
 ): string[] {
   const { callsPerSecond, failuresPerSecond, p99Ms, running, waiting, commitMs, policyAgeMs } =
     totals;
-  const looping = members.flatMap(({ numbers }) => numbers?.crashLooping ?? []).length;
   const failures = `${formatRate(failuresPerSecond)} failed/s`;
   const parts = [
-    // First, because a narrow terminal truncates the end.
-    ...looping === 0 ? [] : [paint("bad", `${looping} crash-looping (muster ps)`)],
     `${formatRate(callsPerSecond)} calls/s`,
     failuresPerSecond > 0 ? paint("bad", failures) : failures,
     `p99 ${formatLatency(p99Ms)}`,
@@ -135,7 +132,13 @@ function headLines(
   const lossLines = losses.slice(0, sentenceLines).map(({ member, subscriber, lost }) =>
     paint("doubtful", sanitize(`${lost} events lost by ${subscriber} on ${member}`))
   );
-  return [...healthLines(health, paint).slice(0, sentenceLines), parts.join(", "), ...lossLines];
+  const isWorthALine = verdict !== undefined && verdict.tone !== "good";
+  return [
+    ...healthLines(health, paint).slice(0, sentenceLines),
+    ...isWorthALine ? [paint(verdict.tone, `${sanitize(verdict.text)} (muster status)`)] : [],
+    parts.join(", "),
+    ...lossLines,
+  ];
 }
 
 /** Members enforce the last policy that they received, so a stale one is highlighted. */

@@ -4,10 +4,17 @@ import {
   type NumberedMember,
   type NumbersView,
 } from "../../../messaging/client/surveys/mod.ts";
+import type { State } from "../../../monitoring/health/mod.ts";
 import type { Key, Tone } from "../../terminal/mod.ts";
 
 /** Events to keep: more than fit on a screen. */
 const EVENTS_KEPT = 100;
+
+/** The statistics, with the first line of `muster status` once that is known. */
+export interface TopView extends NumbersView {
+  /** It is a few seconds old. */
+  readonly verdict?: State | undefined;
+}
 
 /** A cluster event, ready to display. */
 export interface TopEvent {
@@ -33,7 +40,7 @@ export type TopPage = "members" | "queues" | "web" | "usage" | "why" | "help";
 /** The data and UI state of `muster top`. */
 export interface TopState {
   /** The latest statistics, if any. */
-  readonly view: NumbersView | undefined;
+  readonly view: TopView | undefined;
   /** The wall-clock time since which no member has answered, if so. */
   readonly silentSince: number | undefined;
   /** Recent events, oldest first. */
@@ -60,7 +67,7 @@ export interface TopState {
 export type TopInput =
   /** `end` is the maximum scroll offset. */
   | { readonly type: "key"; readonly key: Key; readonly end: number }
-  | { readonly type: "numbers"; readonly view: NumbersView }
+  | { readonly type: "numbers"; readonly view: TopView }
   | { readonly type: "silence"; readonly since: number }
   | { readonly type: "event"; readonly event: TopEvent }
   | { readonly type: "why"; readonly why: TopWhy };

@@ -9,7 +9,7 @@ import { isSecured, store } from "../store.js";
 
 /** @import { Query } from "../api.js" */
 /** @import { AlertsView, ChannelView } from "../../../monitoring/alerts/protocol/mod.ts" */
-/** @import { Problem, ProblemList } from "../../../monitoring/problems/mod.ts" */
+/** @import { Problem, Health } from "../../../monitoring/health/mod.ts" */
 
 /** The page. It lists the problems also without a master, which the channels need. */
 export function Alerts() {
@@ -41,19 +41,15 @@ export function Alerts() {
 }
 
 /**
- * @param {ProblemList} list
+ * @param {Health} list
  * @param {AlertsView | undefined} alerts
  */
 function currentList({ problems, missing }, alerts) {
-  // Advice never alerts, so a problem that it causes has an alert of its own.
   const serious = problems.filter(({ severity }) => severity !== "advice");
   const ids = new Set(serious.map(({ id }) => id));
-  const rooted = serious.map(({ cause, ...rest }) =>
-    cause && ids.has(cause) ? { ...rest, cause } : rest
-  );
   const unlisted = alerts?.firing?.filter(({ id }) => !ids.has(id)) ?? [];
   const items = [
-    ...problemList(rooted, (problem) => alerts && alertBadge(problem, alerts)),
+    ...problemList(serious, (problem) => alerts && alertBadge(problem, alerts)),
     ...unlisted.map(({ message }) =>
       box("item dot neutral", `${message} (no longer seen, but not resolved yet)`)
     ),

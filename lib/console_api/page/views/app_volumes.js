@@ -7,7 +7,7 @@ import { isSecured } from "../store.js";
 
 /** @import { Query } from "../api.js" */
 /** @import { BackupStatus, VolumeBackup } from "../../../hosting/backups/protocol/mod.ts" */
-/** @import { Problem } from "../../../monitoring/problems/mod.ts" */
+/** @import { Problem } from "../../../monitoring/health/mod.ts" */
 /** @import { CopyView, StandbyView, VolumeView } from "../../../hosting/apps/protocol/mod.ts" */
 
 const KINDS = {

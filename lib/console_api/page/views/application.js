@@ -4,7 +4,7 @@ import { bytes, cli, percent } from "../format.js";
 import { h } from "../libraries.js";
 import { timelineCard } from "../marks.js";
 import { rangePicker, useHistory } from "../range.js";
-import { problemList, problemsOf, useProblems } from "../problems.js";
+import { problemList, problemsOf, stateBadge, useProblems } from "../problems.js";
 import { certificatesCard } from "./app_certificates.js";
 import { CronProgram } from "./app_cron.js";
 import { AppLogs, ErrorLines } from "./app_logs.js";
@@ -14,7 +14,6 @@ import { releaseCards } from "./app_releases.js";
 import { urlsCard } from "./app_urls.js";
 import { Variables } from "./app_variables.js";
 import { Volumes } from "./app_volumes.js";
-import { problemBadge } from "./applications.js";
 import { overridesOf, programBadge, readyOf } from "./services.js";
 import { ProgramUsage, usageOf } from "./usage.js";
 import {
@@ -29,7 +28,7 @@ import {
 /** @import { Query } from "../api.js" */
 /** @import { AppView } from "../../../hosting/apps/protocol/mod.ts" */
 /** @import { ClusterPrograms, MemberProgram } from "../../../messaging/client/surveys/mod.ts" */
-/** @import { Problem } from "../../../monitoring/problems/mod.ts" */
+/** @import { Problem } from "../../../monitoring/health/mod.ts" */
 /** @import { Content } from "../libraries.js" */
 
 /** @param {{ name: string, tab: string | undefined }} props */
@@ -38,17 +37,16 @@ export function Application({ name, tab }) {
   const query = useQuery(url`apps/${name}`);
   const project = query.data?.project;
   const live = query.data?.live;
-  const problems = useProblems().data?.problems ?? [];
-  const trouble = problemBadge(name, problems);
+  const { data: health } = useProblems();
+  const problems = health?.problems ?? [];
   return view(
     {
       title: name,
       parents: [link("apps", "Applications"), ...project ? [`Project ${project}`] : []],
       actions: query.data?.siblings?.map((each) => link(url`apps/${each}`, each)),
-      status: query.data?.maintenance ? h("span", { class: "badge doubtful" }, "in maintenance") : [
-        trouble,
-        live &&
-        h("span", { class: `badge ${trouble ? "neutral" : "good"}` }, `release ${live} is live`),
+      status: [
+        stateBadge(name, health),
+        live && h("span", { class: "badge neutral" }, `release ${live}`),
       ],
     },
     loaded(query, (app) => {

@@ -3,6 +3,7 @@ import { url, useQuery } from "../api.js";
 import { badge, box, card, facts, hint, link, loaded, table, view, when } from "../components.js";
 import { bytes, cli, duration, percent, plainText, timestamp } from "../format.js";
 import { h, useState } from "../libraries.js";
+import { textOf, useProblems } from "../problems.js";
 import { isSecured, may, store } from "../store.js";
 import { backupAge } from "./app_volumes.js";
 import { periodList } from "./databases.js";
@@ -18,8 +19,6 @@ const LISTING_PACE = {
   pauseMs: (/** @type {Listing} */ { progress }) => progress ? 0 : 3_600_000,
   version: "",
 };
-/** The kinds of fault that do not mean that something has failed. */
-const MILD_FAULTS = ["none", "note", "prune"];
 
 /** The page. Its status comes from the master's records, without asking the repository. */
 export function Backups() {
@@ -41,9 +40,9 @@ export function Backups() {
 function cardsOf(status) {
   const { settings, last, archives = [] } = status;
   const off = hint("Backups are off.", cli("backups", "setup", "s3:HOST/BUCKET"));
-  if (settings === null) return [noticesOf(status), box("card empty", off)];
+  if (settings === null) return [h(Notices, null), box("card empty", off)];
   return [
-    noticesOf(status),
+    h(Notices, null),
     statusCard(status, settings),
     volumesCard(status),
     [...new Set(archives.map(({ app }) => app))].map((app) =>
@@ -59,13 +58,15 @@ function cardsOf(status) {
   ];
 }
 
-/** @param {BackupStatus} status */
-function noticesOf({ problems, faults }) {
-  return problems.map((text, at) => {
-    const kind = faults?.[at]?.kind ?? "note";
-    const tone = MILD_FAULTS.includes(kind) ? "doubtful" : "bad";
-    return kind !== "unset" && box(`notice ${tone}`, plainText(text));
-  });
+/** That there are no backups is left to the cards. */
+function Notices() {
+  const problems = useProblems().data?.problems ?? [];
+  const own = problems.filter(({ subject, code }) =>
+    subject.kind === "backups" && code !== "NO_BACKUPS"
+  );
+  return own.map((problem) =>
+    box(`notice ${problem.severity === "advice" ? "doubtful" : "bad"}`, plainText(textOf(problem)))
+  );
 }
 
 /**

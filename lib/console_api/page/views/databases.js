@@ -3,6 +3,7 @@ import { url, useQuery } from "../api.js";
 import { badge, box, card, hint, link, loaded, preview, table, view, when } from "../components.js";
 import { bytes, cli, latency, number, plainText, timestamp } from "../format.js";
 import { h } from "../libraries.js";
+import { problemList, problemsOf, useProblems } from "../problems.js";
 import { may } from "../store.js";
 import { copiesTable } from "./app_volumes.js";
 
@@ -50,7 +51,8 @@ function copiesOf({ volumes }) {
 
 /** @param {{ server: AppView }} props */
 function Server({ server }) {
-  const { name, problems } = server;
+  const { name } = server;
+  const problems = problemsOf(name, useProblems().data?.problems);
   const copies = copiesOf(server) ?? [];
   const primary = copies.find(({ role }) => role === "primary");
   const path = primary !== undefined && url`call/muster.database-usage?node=${primary.member.id}`;
@@ -59,9 +61,7 @@ function Server({ server }) {
   /** @type {Query<BackupStatus>} */
   const backups = useQuery("call/muster.backups", { op: "status" });
   return [
-    problems.map(({ volume, message }) =>
-      box("notice doubtful", volume ? `${name}: ${volume.message}` : message)
-    ),
+    problems.length > 0 && card("Needs attention", null, problemList(problems)),
     card(
       `Databases on ${name}`,
       cli("postgres", "status", name),

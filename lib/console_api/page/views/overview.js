@@ -58,7 +58,7 @@ export function Overview() {
       card("Topology", cli("members"), h(Topology, null)),
     ),
     deployed.length > 0 &&
-      appCards("Applications", deployed, attention.data?.problems),
+      appCards("Applications", deployed, attention.data),
     isUnused && card(
       "Get started",
       null,

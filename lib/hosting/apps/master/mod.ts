@@ -35,4 +35,3 @@ export type { StandbyDriver, StandbyKeeper } from "./standby/mod.ts";
 export type { DeclaredQueues } from "./declared_queues.ts";
 export { type RestoreTarget, VolumeRestores } from "./volumes/mod.ts";
 export type { AppStores, StoreTable } from "../patroni_store/master/mod.ts";
-export type { OutageCause } from "./status/mod.ts";

@@ -29,9 +29,9 @@ export interface ReplicationView {
   readonly copies: readonly CopyView[];
   /**
    * Why there is no primary. `beginning`: a generation's first copy is starting. `stranded`: the
-   * only copy's member does not match `on`.
+   * only copy's member does not match `on`. `stopped`: by `muster stop`.
    */
-  readonly phase?: "beginning" | "stranded";
+  readonly phase?: "beginning" | "stranded" | "stopped";
   /** What needs attention, apart from the volume's `problem`. */
   readonly warnings: readonly string[];
   /** The last time that a primary was replaced because it had failed. */

@@ -155,7 +155,7 @@ function replicationOf(
     if (live && isStopped && !mayRecover) {
       const server = programsOf(live).find(({ plan }) => plan.tcp?.primary !== undefined);
       const problem = `it is stopped: run muster start ${record.name}/${server?.plan.name}`;
-      return { replication, problem };
+      return { replication: { ...replication, phase: "stopped" }, problem };
     }
     if (hasBegun || copies.length === 0) {
       const wait = mayRecover ? " Wait a minute: that is normal during a failover or restart." : "";

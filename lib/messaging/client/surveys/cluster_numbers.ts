@@ -52,8 +52,6 @@ export interface MemberNumbers {
   readonly cpu: number | null;
   /** Its host. Absent if it reports nothing about it, and in totals: members may share one. */
   readonly host?: HostNumbers;
-  /** Its programs that are in a crash loop. Empty in totals. */
-  readonly crashLooping: readonly string[];
   /** Probe round-trip times by member name. Empty in totals, and with over 24 members. */
   readonly roundTripsMs: Readonly<Record<string, Millis>>;
   /** Open connections. */
@@ -242,9 +240,6 @@ class Reading {
         ? Math.max(0, cpu - cpuBefore) * 1_000 / elapsedMs
         : null,
       ...host && { host },
-      crashLooping: this.of("muster_program_crash_looping")
-        .filter(({ value }) => value === 1)
-        .map(({ labels }) => String(labels["program"])),
       roundTripsMs: Object.fromEntries(
         this.of("muster_round_trip_seconds")
           .map(({ labels, value }) => [String(labels["name"]), Number(value) * 1_000]),
@@ -306,7 +301,6 @@ function totalsOf(
     loopLagMs: most((each) => each.loopLagMs),
     residentBytes: sumOrNull((each) => each.residentBytes),
     cpu: sumOrNull((each) => each.cpu),
-    crashLooping: [],
     roundTripsMs: {},
     links: sum((each) => each.links),
     policyAgeMs: most((each) => each.policyAgeMs),

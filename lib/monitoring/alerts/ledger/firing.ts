@@ -1,6 +1,6 @@
 /** Decides which ongoing problems are due for a first alert, a repeated alert or a reminder. */
 import { formatAge } from "../../../base/core/mod.ts";
-import type { Finding, Problem, ProblemEvent } from "../../problems/mod.ts";
+import type { Finding, Problem, ProblemEvent } from "../../health/mod.ts";
 import {
   LONGEST_REPEAT_WAIT_MS,
   MESSAGE_INTERVAL_MS,

@@ -6,7 +6,14 @@
  * A problem lasts until it is resolved, whereas an event, such as a failover, happens once. Either
  * may name another problem as its `cause`, and is then one of that problem's effects.
  */
-import type { Finding, Problem, ProblemEvent, ProblemList, Subject } from "../../problems/mod.ts";
+import {
+  type Finding,
+  type Findings,
+  isUrgentCode,
+  type Problem,
+  type ProblemEvent,
+  type Subject,
+} from "../../health/mod.ts";
 import type { Silence } from "../protocol/mod.ts";
 import { firingItems } from "./firing.ts";
 import {
@@ -73,7 +80,7 @@ export function isSilenced(silences: readonly Silence[], about: Subject, now: nu
  */
 export function advance(
   before: Ledger,
-  given: ProblemList,
+  given: Findings,
   silences: readonly Silence[],
   members?: readonly KnownMember[],
 ): { ledger: Ledger; batch?: AlertBatch } {
@@ -113,23 +120,15 @@ export function advance(
   };
 }
 
-/**
- * Drops the findings of severity `advice`, which never alert. A problem that such a finding caused
- * becomes a root cause, or it would be grouped under an alert that is never sent.
- */
-function withoutAdvice(list: ProblemList): ProblemList {
-  const serious = list.problems.filter(({ severity }) => severity !== "advice");
-  const ids = new Set(serious.map(({ id }) => id));
-  const problems = serious.map(({ cause, ...problem }): Problem =>
-    cause !== undefined && ids.has(cause) ? { ...problem, cause } : problem
-  );
-  return { ...list, problems, events: list.events.filter(({ severity }) => severity !== "advice") };
+/** Drops advice, which never alerts. No cause is lost: it is as severe as its worst effect. */
+function withoutAdvice(list: Findings): Findings {
+  return { ...list, problems: list.problems.filter(({ severity }) => severity !== "advice") };
 }
 
 /** The events that the ledger has not handled. Silencing a problem also mutes its events. */
 function newEvents(
   ledger: Ledger,
-  list: ProblemList,
+  list: Findings,
   isMuted: (finding: Finding) => boolean,
 ): { mutedEvents: ProblemEvent[]; events: ProblemEvent[] } {
   const mutedIds = new Set(list.problems.filter(isMuted).map(({ id }) => id));
@@ -168,15 +167,13 @@ function untrackedProblems(
  * Whether an item bypasses the rate limit. Noisy programs must not delay the alert that a host has
  * died or recovered, and a cluster has too few members for these alerts to flood a channel.
  */
-function isUrgent({ state, subject }: Item): boolean {
-  return state !== "reminder" && subject.kind === "member";
+function isUrgent({ state, code, subject }: Item): boolean {
+  return state !== "reminder" && (subject.kind === "member" || isUrgentCode(code));
 }
 
 function maySend({ restedAt }: Ledger, items: readonly Item[], now: number): boolean {
   const hasToken = restedAt - now <= (MESSAGE_BURST - 1) * MESSAGE_INTERVAL_MS;
-  // A failing host has often used up the messages when this one says which writes may be lost.
-  const hasPromotion = items.some(({ code }) => code === "STANDBY_PROMOTED");
-  return hasToken || hasPromotion || items.some(isUrgent);
+  return hasToken || items.some(isUrgent);
 }
 
 /** An item's sort key in a message: the lowest comes first. */

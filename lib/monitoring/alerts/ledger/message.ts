@@ -1,6 +1,6 @@
 /** The contents of an alert message, before it is formatted for a channel such as Slack or mail. */
 import { firstWords } from "../../../base/core/mod.ts";
-import type { Finding, Severity, Subject } from "../../problems/mod.ts";
+import type { Finding, Severity, Subject } from "../../health/mod.ts";
 import { ITEM_EFFECTS, LINE_CHARACTERS } from "./limits.ts";
 
 /** What a message says about one problem or event. */

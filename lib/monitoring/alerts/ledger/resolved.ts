@@ -1,5 +1,5 @@
 /** Decides when to announce that a problem, for which an alert was sent, is resolved. */
-import { isOver, type ProblemList } from "../../problems/mod.ts";
+import { type Findings, isOver } from "../../health/mod.ts";
 import { TOLERATED_RESOLUTIONS } from "./limits.ts";
 import { effectLines, type Item } from "./message.ts";
 import { flapBackoffMs, type Tracked } from "./tracking.ts";
@@ -24,7 +24,7 @@ export interface KnownMember {
 export function resolvedItems(
   entries: readonly Tracked[],
   recentResolutions: readonly { readonly id: string }[],
-  list: ProblemList,
+  list: Findings,
 ): Item[] {
   return entries.flatMap((entry): Item | [] => {
     const { id, code, subject, sent, goneSince } = entry;

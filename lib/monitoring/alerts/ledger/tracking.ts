@@ -3,7 +3,7 @@
  * has lasted, been critical, or been gone. `firing.ts` and `resolved.ts` decide from these timers.
  */
 import type { Millis } from "../../../base/core/mod.ts";
-import { isOver, type Problem, type ProblemList } from "../../problems/mod.ts";
+import { type Findings, isOver, type Problem } from "../../health/mod.ts";
 import {
   CLEAR_MS,
   DECAY_PERCENT,
@@ -72,7 +72,7 @@ function victimOf({ subject: { app, kind, name } }: Pick<Problem, "subject">): s
 /** Updates the timers from `list`, which must contain no problems of severity `advice`. */
 export function track(
   before: readonly Tracked[],
-  list: ProblemList,
+  list: Findings,
   isMuted: (entry: Tracked) => boolean,
 ): Tracked[] {
   const now = list.time;
@@ -146,7 +146,7 @@ function newEntry({ id, code, subject, sources, since }: Problem, now: number): 
   };
 }
 
-function updated(entry: Tracked, problem: Problem | undefined, list: ProblemList): Tracked {
+function updated(entry: Tracked, problem: Problem | undefined, list: Findings): Tracked {
   const now = list.time;
   // Start times are capped at `now`, because an earlier master's clock may have been ahead.
   const startOf = (isActive: boolean, start: number | null) =>

@@ -1,5 +1,5 @@
 import type { NodeId } from "../../../base/core/mod.ts";
-import type { Problem } from "../../problems/mod.ts";
+import type { Problem } from "../../health/mod.ts";
 import type { AlertsDependencies } from "../dependencies.ts";
 import { advance, emptyLedger, isSilenced, type Ledger, Outbox } from "../ledger/mod.ts";
 import { ALERTS_PROBE_SERVICE, ALERTS_VOTER_SERVICE, type VoterStatus } from "../services.ts";

@@ -1,18 +1,10 @@
-import type { SurveyAccess } from "../../../messaging/client/surveys/mod.ts";
-import {
-  type Clock,
-  type JsonObject,
-  type Millis,
-  Semaphore,
-  sleep,
-} from "../../../base/core/mod.ts";
+import { type Clock, type Millis, Semaphore, sleep } from "../../../base/core/mod.ts";
 import { upgradeTracked } from "../../../base/migrations/alerts/mod.ts";
-import { ProblemSurvey } from "../../problems/mod.ts";
 import type { AlertsRecord } from "../alerts_table.ts";
 import type { AlertsDependencies } from "../dependencies.ts";
 import { advance, afterTakeover, emptyLedger, type Ledger, Outbox } from "../ledger/mod.ts";
 import { Courier } from "./courier.ts";
-import { ALERTS_TICK_MS, HEARTBEAT_MS, MEMBER_CALL_MS, SAVE_WAIT_MS } from "./limits.ts";
+import { ALERTS_TICK_MS, HEARTBEAT_MS, SAVE_WAIT_MS } from "./limits.ts";
 import { isHeartbeat, storedChannels } from "./stored_channels.ts";
 
 /**
@@ -28,7 +20,6 @@ export class AlertsMaster {
   readonly stopped: AbortSignal;
   readonly #dependencies: AlertsDependencies;
   readonly #clock: Clock;
-  readonly #survey: ProblemSurvey;
   readonly #saving = new Semaphore(1);
   /** The record of open problems and sent alerts. If it is `null`, the next tick starts one. */
   #ledger: Ledger | null;
@@ -38,7 +29,6 @@ export class AlertsMaster {
   constructor(dependencies: AlertsDependencies, record: AlertsRecord, stopped: AbortSignal) {
     this.#dependencies = dependencies;
     this.#clock = dependencies.node.ports.clock;
-    this.#survey = new ProblemSurvey(this.#clock);
     const saved = record.ledger &&
       { ...record.ledger, tracked: record.ledger.tracked.map(upgradeTracked) };
     this.#ledger = saved && afterTakeover(saved, Math.floor(this.#clock.wallTime()));
@@ -50,9 +40,7 @@ export class AlertsMaster {
   /** Polls the cluster for problems, and sends the alerts and heartbeats that are due. */
   async tick(): Promise<void> {
     this.courier.flush();
-    const list = await this.#survey.look(surveyAccess(this.#dependencies, this.stopped));
-    // This read fails without a quorum. That keeps a partitioned master from reporting the healthy
-    // majority as down.
+    const list = await this.#dependencies.health.survey();
     const { silences } = (await this.#dependencies.table.read()).record;
     if (this.stopped.aborted) return;
     const { members } = this.#dependencies.members.all();
@@ -102,27 +90,4 @@ export class AlertsMaster {
       void this.courier.attempt(heartbeat, this.courier.compose());
     }
   }
-}
-
-/**
- * Lets `ProblemSurvey`, which is written for clients, use this member's own connections. A member
- * may call every service that a client with the `see` right may.
- */
-function surveyAccess(dependencies: AlertsDependencies, signal: AbortSignal): SurveyAccess {
-  const { node: { id }, members, rpc, consensus } = dependencies;
-  const client: SurveyAccess["client"] = {
-    call: ({ node = id, service, body = null, timeoutMs = MEMBER_CALL_MS }) =>
-      rpc.client.call(node, { service, body, timeoutMs, signal }),
-  };
-  return {
-    timeoutMs: MEMBER_CALL_MS,
-    client,
-    async ask({ type }) {
-      if (type === "members") return { ...members.all() };
-      // With the etcd backend, this checks etcd's health, which the status includes.
-      await consensus.look?.();
-      const request = { service: "muster.node", body: { type }, timeoutMs: MEMBER_CALL_MS };
-      return await client.call(request) as JsonObject;
-    },
-  };
 }

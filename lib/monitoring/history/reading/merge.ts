@@ -74,17 +74,5 @@ function pointOf(subject: string, time: number, steps: readonly Step[]): Point {
     point[name] = value;
     if (rule === "count") point[`${name}PerSecond`] = value && value / seconds;
   }
-  return subject === "cluster" ? { ...point, programsDown: programsDownIn(point) } : point;
-}
-
-/**
- * How many programs were down, or `null` if unknown. Each member counts only its own programs, so
- * while a member is down, only the master's count (`programsUnserved`) can prove a zero.
- */
-function programsDownIn(point: Point): number | null {
-  const { programsDown = null, programsUnserved = null, membersDown, withoutMaster } = point;
-  const count = Math.max(programsDown ?? 0, programsUnserved ?? 0);
-  const isUnknown = programsDown === null ||
-    (Boolean(membersDown) && (programsUnserved === null || Boolean(withoutMaster)));
-  return count === 0 && isUnknown ? null : count;
+  return point;
 }

@@ -2,54 +2,23 @@
  * Detects the events that the console's charts show as *marks*: deploys, failovers, outages, and
  * members that stop or return.
  */
-import { isLive } from "../../../base/core/mod.ts";
+import { formatAge, isLive } from "../../../base/core/mod.ts";
 import type { NodeEvent } from "../../../base/wire/mod.ts";
-import type { AppRecord, OutageCause, Rollout } from "../../../hosting/apps/mod.ts";
-import { UNREADY_GRACE_MS } from "../limits.ts";
+import type { AppRecord, Rollout } from "../../../hosting/apps/mod.ts";
+import type { OutageChange } from "../../health/mod.ts";
 import type { Mark } from "../mark.ts";
 import { appOf } from "./sampler.ts";
 import type { HistorySources } from "./sources.ts";
 
-/** How many things are down. The history stores these among the figures of the whole cluster. */
-export type OutageCounts = Record<"membersDown" | "withoutMaster" | "programsDown", number> & {
-  /** The programs that no member serves. Only the master knows this, so it is absent on others. */
-  programsUnserved?: number;
-};
+/** The metrics of this member's programs for which the master should look for an outage. */
+const PROGRAM_FAULTS = [
+  "muster_program_crash_looping",
+  "muster_program_unready",
+  "muster_http_failing",
+];
 
-/** Something that is down, and the texts of the marks at its start and end. */
-interface Outage {
-  readonly since: number;
-  readonly label: string;
-  readonly began: string;
-  readonly ended: string;
-  readonly app?: string | undefined;
-  /** Whether the program may just be starting, as after a planned restart. */
-  mayBeStarting?: boolean;
-  /** Set once its start has been marked. */
-  isMarked?: true;
-}
-
-/** A deployed program that, as far as the master knows, no member serves. */
-interface Unserved {
-  readonly since: number;
-  /** Set once it counts as down, and not as starting or unknown. */
-  isDown?: true;
-  /** Set once its start is marked. The master marks it only if the program's members are lost. */
-  isMarked?: true;
-}
-
-/** The key of the outage that is not a program's. No program's name has a space. */
+/** The subject of the marks about a missing master. No member's or program's name has a space. */
 const NO_MASTER = "no master";
-
-/** The metrics that say that a program is down, with what a mark says about it. */
-const PROGRAM_FAULTS: ReadonlyMap<string, string> = new Map([
-  ["muster_program_crash_looping", "kept crashing"],
-  ["muster_program_unready", "had no ready worker"],
-  ["muster_http_failing", "answered every request with a 5xx"],
-]);
-
-/** The changes in `program` events that planned work does not cause. */
-const WORKER_FAULTS: readonly string[] = ["crashed", "failing", "hung"];
 
 const MEMBER_CHANGES = {
   down: { tone: "bad", verb: "went down" },
@@ -60,7 +29,20 @@ const MEMBER_CHANGES = {
 /** The mark of a member's change. Both the member and those that watch it record one. */
 export function memberMark(name: string, change: keyof typeof MEMBER_CHANGES, time: number): Mark {
   const { tone, verb } = MEMBER_CHANGES[change];
-  return { time, kind: "member", tone, label: `${name} ${change}`, text: `${name} ${verb}` };
+  const label = `${name} ${change}`;
+  return { time, kind: "member", tone, label, text: `${name} ${verb}`, subject: name };
+}
+
+/** The mark at the start or the end of a program's outage. */
+export function outageMark({ program, since, endedAt }: OutageChange): Mark {
+  const app = appOf(program);
+  const about = { kind: "outage", subject: program, ...app && { app } } as const;
+  if (endedAt === undefined) {
+    const label = `${program} down`;
+    return { ...about, time: Math.floor(since), tone: "bad", label, text: `${program} went down` };
+  }
+  const text = `${program} recovered after ${formatAge(endedAt - since)}`;
+  return { ...about, time: Math.floor(endedAt), tone: "good", label: "recovered", text };
 }
 
 /** Makes marks from a member's events, its parts' state and the applications' records. */
@@ -68,13 +50,10 @@ export class MarkWatch {
   readonly #member: string;
   readonly #sources: HistorySources;
   readonly #add: (mark: Mark) => void;
-  readonly #outages = new Map<string, Outage>();
-  /** `undefined` unless this member is the master. */
-  #unserved: Map<string, Unserved> | undefined;
+  /** Since when this member has had no master. It is marked once a second check has seen that. */
+  #masterless: { readonly since: number; isMarked?: true } | undefined;
   /** The records already read. A change replaces the record object, so each is read only once. */
   readonly #read = new WeakSet<AppRecord>();
-  /** The programs in which a worker has failed since the last check. */
-  readonly #faulty = new Set<string>();
   #master: string | undefined;
 
   constructor(member: string, sources: HistorySources, add: (mark: Mark) => void) {
@@ -84,11 +63,8 @@ export class MarkWatch {
     this.#master = sources.consensus.leader;
   }
 
-  /** Marks a change of the master or of another member, and notes the failure of a worker. */
+  /** Marks a change of the master or of another member. */
   hear(event: NodeEvent, time: number): void {
-    if (event.event === "program" && WORKER_FAULTS.includes(event.change)) {
-      this.#faulty.add(event.program);
-    }
     if (event.event === "master" && event.master !== null) {
       if (this.#master !== undefined && this.#master !== event.master) {
         const text = `${event.name} became the master`;
@@ -103,6 +79,8 @@ export class MarkWatch {
     if (state === "left" && role === "member") return;
     const change = isLive(state) ? "back" : state === "dead" ? "down" : "stopped";
     this.#add(memberMark(name, change, time));
+    const { consensus, apps, health } = this.#sources;
+    if (consensus.isLeading && apps.records.size > 0) health.alarm();
   }
 
   /** Marks the rollouts and failovers of the records that have changed. */
@@ -114,107 +92,43 @@ export class MarkWatch {
     }
   }
 
-  /** Marks the outages that have lasted since the previous check, and those that have ended. */
+  /** Marks a time without a master, and has the master look at programs that may be down. */
   checkOutages(time: number): void {
-    const found = new Map(this.#findOutages(time));
-    this.#faulty.clear();
-    for (const [key, outage] of this.#outages) {
-      const current = found.get(key);
-      if (current === undefined) this.#endOutage(key, outage, time);
-      else if (!outage.isMarked) this.#confirmOutage(outage, current, time);
+    const { consensus, workers, apps, health } = this.#sources;
+    const about = { kind: "outage", subject: NO_MASTER } as const;
+    const masterless = this.#masterless;
+    if (consensus.leader === undefined) {
+      this.#masterless = masterless ? { ...masterless, isMarked: true } : { since: time };
+      if (masterless === undefined || masterless.isMarked) return;
+      const text = "No master could be reached";
+      return this.#add({ ...about, time: masterless.since, tone: "bad", label: NO_MASTER, text });
     }
-    for (const [key, outage] of found) if (!this.#outages.has(key)) this.#outages.set(key, outage);
-    this.#checkUnserved(time, this.#sources.apps.outages?.());
-  }
-
-  /** Forgets an outage, and marks its end if its start was marked. */
-  #endOutage(key: string, { app, ended, isMarked }: Outage, time: number): void {
-    this.#outages.delete(key);
-    if (!isMarked) return;
-    this.#add({ ...outageOf(app), time, tone: "good", label: "recovered", text: ended });
-  }
-
-  /** Marks the start of an outage that a second check has seen, unless it may be a slow start. */
-  #confirmOutage(outage: Outage, current: Outage, time: number): void {
-    const { app, since, label, began } = outage;
-    if (!current.mayBeStarting) outage.mayBeStarting = false;
-    if (outage.mayBeStarting && time - since < UNREADY_GRACE_MS) return;
-    outage.isMarked = true;
-    this.#add({ ...outageOf(app), time: since, tone: "bad", label, text: began });
-  }
-
-  /** No member reports the outage of a program whose members are down, so the master does. */
-  #checkUnserved(time: number, causes: ReadonlyMap<string, OutageCause> | undefined): void {
-    const before = this.#unserved;
-    this.#unserved = causes && new Map();
-    if (causes === undefined) return;
-    const about = (program: string) => outageOf(appOf(program));
-    for (const [program, { isMarked }] of before ?? []) {
-      if (!isMarked || causes.has(program)) continue;
-      const text = `${program} ran again`;
-      this.#add({ ...about(program), time, tone: "good", label: "recovered", text });
+    this.#masterless = undefined;
+    if (masterless?.isMarked) {
+      const text = "A master was reached again";
+      this.#add({ ...about, time, tone: "good", label: "recovered", text });
     }
-    for (const [program, cause] of causes) {
-      const known = before?.get(program);
-      this.#unserved?.set(program, known ?? { since: time });
-      if (known === undefined || cause === "unknown") continue;
-      if (cause !== "starting" || time - known.since >= UNREADY_GRACE_MS) known.isDown = true;
-      if (cause !== "lost" || known.isMarked) continue;
-      known.isMarked = true;
-      const text = `${program} was not served by any member`;
-      this.#add({
-        ...about(program),
-        time: known.since,
-        tone: "bad",
-        label: `${program} down`,
-        text,
-      });
-    }
+    const hasFault = Iterator.from(workers.metrics?.() ?? [])
+      .some(([name, value]) => value === 1 && PROGRAM_FAULTS.includes(name));
+    if (hasFault || apps.lacksInstances()) health.alarm();
   }
 
   /** Whether a program is down or the master is missing, as of the last check. */
   get hasOutages(): boolean {
-    return this.#outages.size > 0 || Boolean(this.#unserved?.size);
+    return this.#masterless !== undefined || Boolean(this.#sources.health.programsDown);
   }
 
-  /** How many things are down now. */
-  counts(): OutageCounts {
-    const marked = [...this.#outages.values()].filter(({ isMarked }) => isMarked);
-    const withoutMaster = Number(this.#outages.get(NO_MASTER)?.isMarked === true);
-    const down = [...this.#sources.membership.metrics()]
+  /** How many things are down now, as fields of the figures of the whole cluster. */
+  counts(): Record<string, number> {
+    const { membership, health: { programsDown } } = this.#sources;
+    const down = [...membership.metrics()]
       .filter(([name, value]) => name === "muster_member_up" && value === 0);
-    const unserved = this.#unserved && [...this.#unserved.values()].filter(({ isDown }) => isDown);
     return {
       membersDown: down.length,
-      withoutMaster,
-      programsDown: marked.length - withoutMaster,
-      ...unserved && { programsUnserved: unserved.length },
+      withoutMaster: Number(this.#masterless?.isMarked === true),
+      ...programsDown !== undefined && { programsDown },
     };
   }
-
-  *#findOutages(since: number): Iterable<[key: string, outage: Outage]> {
-    const { consensus, workers } = this.#sources;
-    if (consensus.leader === undefined) {
-      const texts = { began: "No master could be reached", ended: "A master was reached again" };
-      yield [NO_MASTER, { since, label: NO_MASTER, ...texts }];
-    }
-    for (const [name, value, { program = "" } = {}] of workers.metrics?.() ?? []) {
-      if (value !== 1 || !PROGRAM_FAULTS.has(name)) continue;
-      yield [program, {
-        since,
-        label: `${program} down`,
-        began: `${program} ${PROGRAM_FAULTS.get(name)}`,
-        ended: `${program} stopped failing`,
-        app: appOf(program),
-        mayBeStarting: name === "muster_program_unready" && !this.#faulty.has(program),
-      }];
-    }
-  }
-}
-
-/** The fields that all marks of an outage have. */
-function outageOf(app: string | undefined): Pick<Mark, "kind" | "app"> {
-  return { kind: "outage", ...app !== undefined && { app } };
 }
 
 function* marksOf({ name: app, rollouts, volumes = {}, standby }: AppRecord): Iterable<Mark> {

@@ -23,7 +23,7 @@ import type { Mark } from "../mark.ts";
 import { type Range, RANGES, startOf } from "../series.ts";
 import { type HistoryReply, MARK_SERVICE } from "../services.ts";
 import { HistoryFile } from "./history_file.ts";
-import { MarkWatch, memberMark } from "./mark_watch.ts";
+import { MarkWatch, memberMark, outageMark } from "./mark_watch.ts";
 import { Sampler } from "./sampler.ts";
 import type { HistorySources } from "./sources.ts";
 
@@ -34,7 +34,7 @@ interface Interval {
   /** Its start, on the wall clock and on the monotonic one. */
   readonly from: number;
   readonly startedAt: Millis;
-  /** The highest `OutageCounts` in it. */
+  /** The highest counts of what was down in it. */
   readonly outages: Record<string, number>;
 }
 
@@ -66,6 +66,7 @@ export class Recorder {
     this.#interval = this.#newInterval();
     this.#measuredAt = this.#interval.startedAt;
     this.#stopListening = node.events.listen((event) => this.#handleEvent(event));
+    sources.health.onOutage.subscribe((change) => this.share(outageMark(change)));
     this.#markRestart().catch(() => {});
     this.#schedule(false);
   }

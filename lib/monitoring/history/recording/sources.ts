@@ -2,7 +2,8 @@ import type { Part } from "../../../base/part/mod.ts";
 import type { MemberCalls } from "../../../base/rpc/mod.ts";
 import type { Leadership } from "../../../cluster/consensus/mod.ts";
 import type { MembershipService } from "../../../cluster/membership/mod.ts";
-import type { AppRecord, OutageCause } from "../../../hosting/apps/mod.ts";
+import type { AppRecord } from "../../../hosting/apps/mod.ts";
+import type { HealthWatch } from "../../health_watch/mod.ts";
 
 /** The parts that the history reads. */
 export interface HistorySources {
@@ -21,8 +22,10 @@ export interface HistorySources {
   /** The applications, whose records have their latest rollouts and failovers. */
   readonly apps: {
     readonly records: ReadonlyMap<string, AppRecord>;
-    outages?(): ReadonlyMap<string, OutageCause> | undefined;
+    lacksInstances(): boolean;
   };
+  /** Decides, on the master, which programs are down. */
+  readonly health: Pick<HealthWatch, "alarm" | "onOutage" | "programsDown">;
   /** Calls to specific members. */
   readonly rpc: { readonly client: MemberCalls };
 }

@@ -45,6 +45,19 @@ export const METRICS: readonly MetricKind[] = [
     help: "Suspicions of members, by outcome",
     labels: ["outcome"],
   },
+  {
+    name: "muster_problems",
+    type: "gauge",
+    help:
+      "Root causes that muster status lists, by severity (on the master, from the second scrape)",
+    labels: ["severity"],
+  },
+  {
+    name: "muster_app_state",
+    type: "gauge",
+    help: "Always 1, labeled with an application's state in muster status (likewise)",
+    labels: ["app", "state"],
+  },
   { name: "muster_is_master", type: "gauge", help: "Whether this node is the master" },
   { name: "muster_term", type: "gauge", help: "Latest term known to this node" },
   {

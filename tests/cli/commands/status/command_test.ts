@@ -1,4 +1,4 @@
-import { assertEquals, assertMatch } from "@std/assert";
+import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { DEPLOYS_TAG } from "../../../../lib/hosting/apps/protocol/mod.ts";
 import {
   clusterStatusTable,
@@ -62,10 +62,17 @@ Deno.test("status --cluster --json says of each member what it is, and null for 
   assertEquals([ada.lag, ada.error, eve.version, eve.numbers], [0, null, null, null]);
 });
 
-Deno.test("status reports backups beside its table, and claims none only if it knows", async () => {
+Deno.test("status reports backups, and claims none only if it knows", async () => {
   const members = membersAnswer({ ada: "alive" }) as { members: object[] };
   Object.assign(members.members[0]!, { tags: { [DEPLOYS_TAG]: "true" } });
-  const lists = { members: [], placement: [], risks: [], privatePorts: [], sites: [] };
+  const lists = {
+    releases: [],
+    members: [],
+    placement: [],
+    risks: [],
+    privatePorts: [],
+    sites: [],
+  };
   const cluster = (backups?: object, live: number | null = 1) =>
     answering({
       members,
@@ -83,30 +90,27 @@ Deno.test("status reports backups beside its table, and claims none only if it k
   const faults = [{ kind: "note", text: "Backups", reason: "Partial" }];
   const body = { now: 70_000, settings: {}, completeAt: 5_000, volumes, faults };
   const ages = "Last complete backup: 1m5s ago\n  shop/data: 1m1s ago\n  shop/new: none\n" +
-    "  shop/cache: left out (perMember)\nAdvice:\n  Backups: Partial\n    Next: muster backups list";
-  const { code, out, err } = await runWith(["status"], cluster({ body }));
-  const [beforeOneHost] = err.split("\nOne host:");
-  assertEquals([code, /backup/i.test(out), beforeOneHost], [0, false, ages]);
+    "  shop/cache: left out (perMember)\n";
+  const { out } = await runWith(["status", "--verbose"], cluster({ body }));
+  assertStringIncludes(out, ages);
+  assertStringIncludes(out, "Advice:\n  Backups: Partial: muster backups list");
   const json = JSON.parse((await runWith(["status", "--json"], cluster({ body }))).out);
   assertEquals([json.problems, json.backups], [[], body]);
   const said = async (...args: Parameters<typeof cluster>) =>
-    (await runWith(["status"], cluster(...args))).err;
+    (await runWith(["status"], cluster(...args))).out;
   const failed = refusal("FAILED", "ada is busy");
-  assertMatch(await said(), /have no backups.*secured cluster/);
-  assertMatch(await said(failed), /^Needs attention:\n {2}Cannot check backups: ada is busy/);
-  assertEquals(await said(undefined, null), "");
+  assertMatch(await said(), /^Backups +off +they need a secured cluster/m);
+  assertMatch(await said(failed), /^Needs attention:\n {2}Cannot check backups: ada is busy/m);
+  assertEquals(/backup/i.test(await said(undefined, null)), false);
 });
 
-Deno.test("status shows the overview on a terminal, and counters with --verbose or in a pipe", async () => {
-  const terminal = { isTerminal: true, columns: 200 };
-  const shown = await runWith(["status"], answers(), terminal);
-  assertEquals([shown.code, shown.err, shown.out.includes("appliedIndex")], [0, "", false]);
-  assertMatch(shown.out, /There are 3 problems.*eve is down.*HOST/s);
-  const verbose = await runWith(["status", "--verbose"], answers(), terminal);
-  const piped = await runWith(["status"], answers());
-  for (const { out, err } of [verbose, piped]) {
-    assertMatch(out, /appliedIndex=50/);
-    assertMatch(err, /^Needs attention:/);
+Deno.test("status prints the overview also in a pipe, and counters only with --verbose", async () => {
+  for (const isTerminal of [true, false]) {
+    for (const flags of [[], ["--verbose"]]) {
+      const { code, out, err } = await runWith(["status", ...flags], answers(), { isTerminal });
+      assertEquals([code, err, out.includes("appliedIndex=50")], [0, "", flags.length > 0]);
+      assertMatch(out, /There are 3 problems.*eve is down.*HOST/s);
+    }
   }
 });
 

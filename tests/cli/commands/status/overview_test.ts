@@ -4,7 +4,7 @@ import { readMemberMetrics } from "../../../../lib/base/wire/mod.ts";
 import { OVERVIEW_LINES } from "../../../../lib/cli/limits.ts";
 import { overviewLines } from "../../../../lib/cli/commands/status/mod.ts";
 import { DEPLOYS_TAG } from "../../../../lib/hosting/apps/protocol/mod.ts";
-import type { Reports } from "../../../../lib/monitoring/problems/mod.ts";
+import { assess, NO_MEMORY, type Snapshot } from "../../../../lib/monitoring/health/mod.ts";
 
 const NOW = 1e12;
 const GIB = 2 ** 30;
@@ -47,7 +47,7 @@ interface Scenario {
   /** Further metrics of every host. */
   readonly metrics?: unknown[];
   readonly apps?: object[];
-  readonly reports?: Partial<Record<keyof Reports, unknown>>;
+  readonly snapshot?: Partial<Record<keyof Snapshot, unknown>>;
   readonly columns?: number;
 }
 
@@ -71,7 +71,7 @@ function overview(scenario: Scenario): string[] {
     return { id: name, name, samples };
   });
   const backups = { now: NOW, settings: {}, completeAt: NOW - 720_000, volumes: [], faults: [] };
-  const reports = {
+  const snapshot = {
     time: NOW,
     view: { master: hosts[0], members: listed },
     stateSince: new Map(),
@@ -82,9 +82,11 @@ function overview(scenario: Scenario): string[] {
     apps: { value: { apps } },
     backups: { value: backups },
     channels: { value: { channels: [{ name: "team" }], silences: [] } },
-    ...scenario.reports,
-  } as unknown as Reports;
-  return overviewLines(reports, Object.assign((_: unknown, text: string) => text, { columns }));
+    memory: NO_MEMORY,
+    ...scenario.snapshot,
+  } as unknown as Snapshot;
+  const paint = Object.assign((_: unknown, text: string) => text, { columns });
+  return overviewLines(snapshot, assess(snapshot), paint, OVERVIEW_LINES);
 }
 
 const TYPICAL: Scenario = { apps: [BLOG, DATABASE, app("shop"), WIKI], updated: ["bob", "eve"] };
@@ -127,12 +129,12 @@ Deno.test("everything is all right only if all was checked, and nothing is unusu
       shows: /proxy of ada can crash on Deno 2\.9\.4.*2\.9\.5/s,
     },
     { updated: null, shows: /^bob .* kernel not checked$/m },
-    { reports: { status: {}, backups: {}, channels: {} }, shows: /^Everything.*Backups +off/s },
-    { reports: { apps: forbidden }, shows: /^There is 1 problem.*Cannot check applications/s },
-    { reports: { backups: forbidden }, shows: /^There is 1 problem.*Backups +unknown/s },
-    { reports: { channels: forbidden }, shows: /^No problems found, but.*Alerts +unknown/s },
-    { reports: { masterSince: NOW }, shows: /^No problems so far.*shop +unchecked/s },
-    { reports: { status: { notes: ["No space"] } }, shows: /^There is 1 warning.*No space/s },
+    { snapshot: { status: {}, backups: {}, channels: {} }, shows: /^Everything.*Backups +off/s },
+    { snapshot: { apps: forbidden }, shows: /^There is 1 problem.*Cannot check applications/s },
+    { snapshot: { backups: forbidden }, shows: /^There is 1 problem.*Backups +unknown/s },
+    { snapshot: { channels: forbidden }, shows: /^No problems found, but.*Alerts +unknown/s },
+    { snapshot: { masterSince: NOW }, shows: /^No problems so far.*shop +unchecked/s },
+    { snapshot: { status: { notes: ["No space"] } }, shows: /^There is 1 warning.*No space/s },
     { apps: [noted], shows: /^No problems, but there is advice.*shop: Set KEY$/s },
     {
       apps: [keeping("20010910T000000Z")],
@@ -149,7 +151,7 @@ Deno.test("everything is all right only if all was checked, and nothing is unusu
 
 Deno.test("the overview shows silences until they end", () => {
   const shown = (silences: object[]) =>
-    overview({ reports: { channels: { value: { channels: [{ name: "team" }], silences } } } })
+    overview({ snapshot: { channels: { value: { channels: [{ name: "team" }], silences } } } })
       .join("\n");
   const until = NOW + 600_000;
   assertMatch(shown([{ subject: null, until }]), /^Alerts +silenced +for another 10m/m);
@@ -167,7 +169,9 @@ Deno.test("the overview does not warn that a host may fail when it is down alrea
 
 Deno.test("an expiring certificate leads to the counters, not to another overview", () => {
   const samples = new Map([["muster_certificate_expiry_timestamp_seconds", [{ value: 1 }]]]);
-  const text = overview({ reports: { members: [{ id: "ada", name: "ada", samples }] } }).join("\n");
+  const text = overview({ snapshot: { members: [{ id: "ada", name: "ada", samples }] } }).join(
+    "\n",
+  );
   assertStringIncludes(text, "Next: muster status --clusterip ada --verbose");
 });
 
@@ -214,7 +218,7 @@ Deno.test("names and notes in the overview cannot control the terminal or a shel
     hosts: [name, "bob"],
     updated: [name],
     apps: [{ ...BLOG, name, problems: [{ kind: "note", message: name }] }],
-    reports: { channels: { value: { channels: [{ name }], silences: [] } } },
+    snapshot: { channels: { value: { channels: [{ name }], silences: [] } } },
   }).join("\n");
   assert(!text.includes("\x1b"), text);
   assertStringIncludes(text, "muster machine reboot 'a");

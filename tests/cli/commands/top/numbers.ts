@@ -22,7 +22,6 @@ const QUIET: MemberNumbers = {
   links: 4,
   uptimeMs: 60_000,
   version: "0.1.0",
-  crashLooping: [],
   roundTripsMs: {},
   policyAgeMs: null,
 };

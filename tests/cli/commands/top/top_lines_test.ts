@@ -52,12 +52,13 @@ Deno.test("top on a usual terminal", () => {
   assertEquals(lines.length, 24);
 });
 
-Deno.test("top counts crash-looping programs", () => {
-  const view = numbersOf(
-    numbered("ada", { crashLooping: ["bill"] }),
-    numbered("bob", { crashLooping: ["bill", "pay"] }),
-  );
-  assertMatch(drawn({ ...STATE, view }, 80, 24)[1] ?? "", /^3 crash-looping \(muster ps\), /);
+Deno.test("top shows the first line of status, unless everything is all right", () => {
+  const secondLine = (tone: "good" | "bad") => {
+    const view = { ...numbersOf(numbered("ada")), verdict: { text: "There is 1 problem", tone } };
+    return drawn({ ...STATE, view }, 120, 24)[1] ?? "";
+  };
+  assertEquals(secondLine("bad"), "There is 1 problem (muster status)");
+  assertMatch(secondLine("good"), /calls\/s/);
 });
 
 Deno.test("on a small terminal, top gives the members priority", () => {

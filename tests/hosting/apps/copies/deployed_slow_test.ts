@@ -46,7 +46,7 @@ Deno.test("a replicated volume stays usable through failovers, deploys and recov
     const untilStatus = async (pattern: RegExp) => {
       let text = "";
       const matches = async () => {
-        text = await muster("status");
+        text = await muster("status --verbose");
         return pattern.test(text);
       };
       await secondsUntil(`${pattern}`, matches, 60)

@@ -385,7 +385,7 @@ Deno.test("a web program that only causes 502 goes live, but needs attention", (
     const mute = `const port = Number(Deno.env.get("PORT"));
       for await (const each of Deno.listen({ hostname: "127.0.0.1", port })) each.close();`;
     const until = (isDone: (problems: string) => boolean) =>
-      secondsUntil(`${isDone}`, async () => isDone((await hosts.muster("status")).err), 60);
+      secondsUntil(`${isDone}`, async () => isDone((await hosts.muster("status")).out), 60);
     const failing = "On ada: shop/web has failed its latest requests";
     assertStringIncludes(assertDone(await hosts.deploy("v1", fileOf(mute))), 'no "health" path');
     for (let count = 0; count < 3; count++) assertStringIncludes(await ask(port, "POST /"), "502");
@@ -409,9 +409,9 @@ Deno.test("taking another application's host name on another member causes warni
       const out = assertDone(await hosts.deploy("v1", { name, programs: { web } }, name));
       assertEquals(out.includes(`Warning: ${warning("shop")}`), name === "blog", out);
     }
-    const { err } = await hosts.muster("status");
-    assertStringIncludes(err, `shop: ${warning("blog")}`);
-    assertStringIncludes(err, `blog: ${warning("shop")}`);
+    const { out } = await hosts.muster("status");
+    assertStringIncludes(out, `shop: ${warning("blog")}`);
+    assertStringIncludes(out, `blog: ${warning("shop")}`);
   }));
 
 Deno.test("a replica survives a drain and a kill, on the etcd backend if there is one", () =>

@@ -146,7 +146,7 @@ Deno.test("a voter that does not isolate runs nothing of a token without admin",
   assertEquals([world.running, world.ran("install", "v2")], ["1:v2 2:v2", [1, 2, 3]]);
   const advice = "needs isolation: start node3 with --isolate";
   assertRun(await admin("status"), 0, advice);
-  assertMatch(await world.succeed("status"), /^isolating +node1, node2$/m);
+  assertMatch(await world.succeed("status", "--verbose"), /^isolating +node1, node2$/m);
   assertEquals((await world.succeed("status", "--cluster")).match(/isolates/g)?.length, 2);
   assertRun(await admin("exec shop --node node3 -- sh task"), 4, advice);
   assertRun(await ci("exec shop --node node1 -- sh task"), 4, advice);

@@ -14,10 +14,10 @@ import type { AppRecord } from "../../../../lib/hosting/apps/records.ts";
 import { volumeViews } from "../../../../lib/hosting/apps/volumes/mod.ts";
 import { LINK_KEY } from "../../../../lib/hosting/postgres/mod.ts";
 import { readAnswer } from "../../../../lib/hosting/workers/programs/copy_probe.ts";
-import { volumeFaults } from "../../../../lib/monitoring/problems/volume_rules.ts";
+import { volumeFaults } from "../../../../lib/monitoring/health/volume_rules.ts";
 import { METRICS_SERVICE } from "../../../../lib/monitoring/metrics/mod.ts";
 import { prometheusText } from "../../../../lib/monitoring/metrics/prometheus/mod.ts";
-import type { ProblemList } from "../../../../lib/monitoring/problems/mod.ts";
+import type { Health } from "../../../../lib/monitoring/health/mod.ts";
 import { assertRun, DAEMON, DeployWorld } from "../deploy_world.ts";
 import { FLAGS, STANDBY_FILE, StandbyWorld } from "../standby/standby_world.ts";
 
@@ -26,7 +26,7 @@ const REPLICATED: JsonObject = { programs: { app: { ...DAEMON, replicas: 2 } } }
 
 /** The problems of applications, like `STANDBY_FAILING warning`. */
 async function problemsOf(world: DeployWorld): Promise<string[]> {
-  const { problems }: ProblemList = JSON.parse(await world.succeed("status", "--json")).attention;
+  const { problems }: Health = JSON.parse(await world.succeed("status", "--json")).attention;
   return problems.filter(({ subject }) => subject.app !== undefined)
     .map(({ code, severity }) => `${code} ${severity}`);
 }
@@ -45,14 +45,14 @@ async function deployAlone(world: DeployWorld, file: JsonObject): Promise<void> 
   const { problems, warnings } = await world.view();
   assertEquals({ problems, warnings }, { problems: [], warnings: undefined });
   const status = await world.run("status");
-  assertEquals(status.err.match(/With three|stops/g), ["With three"]);
+  assertEquals(status.out.match(/With three|stops/g), ["With three"]);
 }
 
 async function grow(world: DeployWorld): Promise<void> {
   for (const machine of [2, 3]) await world.add(machine, "--voter", FLAGS);
   await world.machines.pass(30_000);
   assertEquals(await problemsOf(world), []);
-  assertNotMatch((await world.run("status")).err, /With three/);
+  assertNotMatch((await world.run("status")).out, /With three/);
 }
 
 async function removeHost(world: DeployWorld, machine: number): Promise<void> {

@@ -1,7 +1,7 @@
 // Holders and standbys whose disks fail, and the rounds that a standby keeps.
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import type { Store } from "../../../../lib/base/core/mod.ts";
-import type { ProblemList } from "../../../../lib/monitoring/problems/mod.ts";
+import type { Health } from "../../../../lib/monitoring/health/mod.ts";
 import { MountedDisk } from "../../../support/simulation/sim_disk.ts";
 import { assertRun, inject } from "../deploy_world.ts";
 import { MAX_LOSS_MS, STANDBY_FILE, StandbyWorld } from "./standby_world.ts";
@@ -122,7 +122,7 @@ Deno.test("an emptied volume alerts once, and only its kept rounds expire", asyn
   }
   await machines.pass(12_000);
   assertEquals(await previous(world), ["node2 emptied", "node2 emptied", "node2"]);
-  const list: ProblemList = JSON.parse(await world.succeed("status", "--json")).attention;
+  const list: Health = JSON.parse(await world.succeed("status", "--json")).attention;
   assertEquals(list.events.map(({ id }) => id), [`VOLUME_EMPTIED:shop/files:${first}`]);
   assertStringIncludes(list.events[0]!.message, "shop/files has lost most or all of its files");
 });

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { METRICS_SERVICE } from "../../../../lib/monitoring/metrics/mod.ts";
 import { prometheusText } from "../../../../lib/monitoring/metrics/prometheus/mod.ts";
-import type { Finding, ProblemList } from "../../../../lib/monitoring/problems/mod.ts";
+import type { Finding, Health } from "../../../../lib/monitoring/health/mod.ts";
 import { assertRun } from "../deploy_world.ts";
 import { MAX_LOSS_MS, STANDBY_FILE, StandbyWorld } from "./standby_world.ts";
 
@@ -9,7 +9,7 @@ const V1 = { version: "v1" };
 
 /** The problems and events that concern standbys. */
 async function findings(world: StandbyWorld): Promise<Finding[]> {
-  const list: ProblemList = JSON.parse(await world.succeed("status", "--json")).attention;
+  const list: Health = JSON.parse(await world.succeed("status", "--json")).attention;
   return [...list.problems, ...list.events].filter(({ code }) =>
     /^(STANDBY|HOLDER|OLD)_/.test(code)
   );
@@ -41,8 +41,8 @@ Deno.test("a standby counts as protection only when ready, and planned work is q
   await world.protects(1, 2);
   const pauses = "shop/app fails over after a pause, without the latest writes";
   assertStringIncludes(await runQuietly(world, "deploy", "/shop", "--force"), pauses);
-  assertRun(await world.run("status"), 0, pauses);
-  for (const command of [["status"], ["volume", "list"], ["releases", "shop"]]) {
+  assertRun(await world.run("status", "--verbose"), 0, pauses);
+  for (const command of [["status", "--verbose"], ["volume", "list"], ["releases", "shop"]]) {
     assertRun(await world.run(...command), 0, "shop: the asynchronous standby on node2 is ready (");
   }
   assertMatch(await metricsOf(world), /standby_ready{app="shop"} 1[^]*_age_seconds{app="shop"} \d/);
@@ -63,7 +63,7 @@ Deno.test("a standby counts as protection only when ready, and planned work is q
   const [away] = await findings(world);
   assertEquals([away?.code, away?.cause], ["STANDBY_FAILING", "MEMBER_DOWN:node2"]);
   // node3 has no copy, but the lease needs its vote.
-  assertRun(await world.run("status"), 0, "If node3 fails:\n  shop/app stops");
+  assertRun(await world.run("status", "--verbose"), 0, "If node3 fails:\n  shop/app stops");
 });
 
 Deno.test("problems lead from failing rounds to the command that promotes", async () => {
@@ -74,7 +74,13 @@ Deno.test("problems lead from failing rounds to the command that promotes", asyn
   await machines.pass(15_000);
   assertEquals(await findings(world), []);
   await machines.pass(MAX_LOSS_MS);
-  assertRun(await world.run("status"), 0, "too far behind", "disk is full", "shop/app stops");
+  assertRun(
+    await world.run("status", "--verbose"),
+    0,
+    "too far behind",
+    "disk is full",
+    "shop/app stops",
+  );
   assertStringIncludes(await metricsOf(world), 'muster_standby_ready{app="shop"} 0');
   assertStringIncludes(await metricsOf(world), 'muster_standby_age_seconds{app="shop"} ');
 

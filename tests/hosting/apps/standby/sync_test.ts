@@ -54,7 +54,7 @@ function interceptReports(
 async function checkIsolatedHolder(): Promise<void> {
   using world = await inSync();
   assertRun(
-    await world.run("status"),
+    await world.run("status", "--verbose"),
     0,
     "shop: the standby on node2 is in sync, and has every acknowledged write",
     "fails over after a pause, with every acknowledged write",

@@ -143,7 +143,7 @@ Deno.test("no tag change, failover, lost directory or restore starts a program w
   await world.counts("");
   const status = await world.run("status");
   assertRun(status, 0, "it is on node1, which is down");
-  assertMatch(status.err, /Needs attention:\n {2}node1 is down.*\n( {4}.*\n)+Advice:/);
+  assertMatch(status.out, /Needs attention:\n {2}node1 is down.*\n( {4}.*\n)+(Warnings:|\n)/);
   assertRun(await world.run("volume", "adopt", "shop/files", "node2"), 1, "muster remove node1");
   await world.boot(1);
   await world.counts("1:v1");

@@ -10,9 +10,7 @@ import {
   availabilityOf,
   type FailureRisk,
   type InstanceCount,
-  type MemberInstance,
   type PlacementInput,
-  type ProgramReport,
   usedPrograms,
   writtenTags,
 } from "../../placement/mod.ts";
@@ -97,39 +95,6 @@ function summaryOf({ mode, wanted, missing, unknown }: InstanceCount): string {
   if (mode === "cron") return MODES.cron;
   const up = `${wanted - missing} of ${wanted} up${unknown ? `, ${unknown} unknown` : ""}`;
   return `${MODES[mode]}, ${wanted === 0 ? "stopped" : up}`;
-}
-
-/**
- * Why no instance of a program is known to serve. `lost`: a member has gone down without a drain,
- * or none is eligible. `waiting`: for a drained member, a lock or a new primary.
- */
-export type OutageCause = "lost" | "waiting" | "failing" | "starting" | "unknown";
-
-/**
- * The programs that should run and have no instance that is known to serve, each with the cause.
- */
-export function outagesOf({ programs, release }: Assessed): [string, OutageCause][] {
-  return programs.flatMap(
-    ({ program, mode, wanted, missing, members }): [string, OutageCause][] => {
-      const isPrimary = ({ name, copy }: ProgramReport) => name === program && copy?.isPrimary;
-      const serves = mode === "copies"
-        ? release?.input.members.some((each) =>
-          each.presence === "up" && each.programs.some(isPrimary)
-        )
-        : missing < wanted;
-      if (wanted === 0 || serves) return [];
-      return [[program, causeOf(members, release?.input.drained ?? [])]];
-    },
-  );
-}
-
-function causeOf(members: readonly MemberInstance[], drained: readonly NodeId[]): OutageCause {
-  const placed = members.filter(({ state }) => state !== null);
-  const reported = (["unknown", "failing", "starting"] as const)
-    .find((cause) => placed.some(({ state }) => state === cause));
-  const isLost = placed.length === 0 ||
-    placed.some(({ id, state }) => state === "down" && !drained.includes(id));
-  return reported ?? (isLost ? "lost" : "waiting");
 }
 
 /** A risk as a phrase, which names the application but not the member. */

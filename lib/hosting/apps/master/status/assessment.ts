@@ -15,8 +15,6 @@ import {
   type Assessed,
   assessRelease,
   canTakeOver,
-  type OutageCause,
-  outagesOf,
   type ReleaseState,
   riskText,
 } from "./assessed.ts";
@@ -80,9 +78,12 @@ export class Assessment {
     return hostLossOf(record.name, assess, traits, record.live === null);
   }
 
-  /** The programs of one application that are not known to serve, by `APP/PROGRAM`. */
-  outages(app: string): [string, OutageCause][] {
-    return outagesOf(this.#assess(app)).map(([program, cause]) => [`${app}/${program}`, cause]);
+  /** Whether a program of an application has no instance, or a volume lacks a copy. */
+  lacksInstances(app: string): boolean {
+    return this.#assess(app).programs
+      .some(({ mode, wanted, missing }) =>
+        missing > 0 && (missing === wanted || mode === "copies")
+      );
   }
 
   /** Describes all applications for Prometheus. */

@@ -26,4 +26,3 @@ export {
   planView,
   rolloutView,
 } from "./views.ts";
-export type { OutageCause } from "./assessed.ts";

@@ -80,9 +80,9 @@ Deno.test("a held cluster starts nothing, and resumes one application or all wit
   const status = await world.run("status");
   assertRun(status, 0, "The cluster is held", "run muster resume shop", "release 2 failed");
   assertEquals(
-    status.err.split("\n").filter((line) => /^ +(shop|blog):/.test(line)).length,
+    status.out.split("\n").filter((line) => /^ +(shop|blog):/.test(line)).length,
     3,
-    status.err,
+    status.out,
   );
   assertRun(await world.run("health"), 0);
   for (

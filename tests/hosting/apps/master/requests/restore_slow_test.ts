@@ -1,5 +1,4 @@
 import { assertEquals } from "@std/assert";
-import { NO_BACKUPS } from "../../../../../lib/hosting/backups/protocol/mod.ts";
 import { DESK } from "../../../../cli/simulated_machines.ts";
 import { assertRun, DAEMON, DeployWorld } from "../../deploy_world.ts";
 
@@ -17,7 +16,7 @@ Deno.test("after a restore, status names all that is missing until it is put rig
     assertRun(await world.machines.until(command.done), 0);
   };
   const status = async () => {
-    await world.machines.pass(6_000);
+    await world.machines.pass(16_000);
     return await world.run("status");
   };
   const restoreOn = async (machine: number) => {
@@ -50,11 +49,10 @@ Deno.test("after a restore, status names all that is missing until it is put rig
 
   // One command at a time: no warning may go before its cause.
   for (let left = 4; left > 0; left--) {
-    const advice = (await status()).err.match(/(?<=run muster ).*/g) ?? [];
+    const advice = (await status()).out.match(/(?<=run muster )[^(\n]*\w(?= \(|$)/gm) ?? [];
     assertEquals(advice.length, left, advice.join("\n"));
     await world.succeed(...advice[0]!.split(" "));
   }
-  const { err } = await status();
-  assertEquals(err.split("\n", 2), ["Advice:", `  ${NO_BACKUPS}`]);
+  assertRun(await status(), 0, "Everything is all right");
   await world.until(() => world.ran("report", "v1").includes(3), () => "cron does not run");
 });

@@ -38,7 +38,7 @@ Deno.test("status, why and metrics predict a member's failure, and then report i
     problems: [],
     risks: [`beat pauses node${copiesOf(world, "beat")}`, "lone stops node3", "one pauses node1"],
   });
-  assertRun(await world.run("status"), 0, "If node3 fails:\n  shop/lone stops");
+  assertRun(await world.run("status", "--verbose"), 0, "If node3 fails:\n  shop/lone stops");
   assertRun(await world.run("status", "--cluster", "--json"), 0, "fail without losing the quorum");
   assertRun(await world.run("why", "shop/one"), 0, "enough replicas", "rescheduled after a pause");
   assertRun(await world.run("why", "shop/tomcta"), 1, 'did you mean "shop/tomcat"');
@@ -48,9 +48,9 @@ Deno.test("status, why and metrics predict a member's failure, and then report i
   await world.machines.pass(40_000);
   assertEquals(await statusOf(world), {
     problems: [
-      "Every member that runs lone is down or silent",
-      "tomcat is missing 1 of its 2 members: node3 is down or silent",
-      "web is missing 1 of its 3 replicas: node3 is down or silent",
+      "shop/lone runs nowhere",
+      "shop/tomcat is missing 1 of its 2 members",
+      "shop/web is missing 1 of its 3 replicas",
     ],
     // The next failure ends the quorum, and with it all locks and rescheduling.
     risks: ["beat stops node1", "beat stops node2", "one stops node1", "tomcat stops node2"],
