@@ -1,5 +1,5 @@
-import { type JsonObject, messageOf, type Millis } from "../../base/core/mod.ts";
-import { array, boolean, integer, object, string } from "../../base/core/shapes/mod.ts";
+import type { JsonObject, Millis } from "../../base/core/mod.ts";
+import { array, boolean, faultOf, integer, object, string } from "../../base/core/shapes/mod.ts";
 import type { SealRecord } from "../../cluster/security/mod.ts";
 import {
   CommandError,
@@ -108,12 +108,8 @@ export const SECRETS_TABLE: TableKind = {
 };
 
 function writeFault(data: JsonObject): CommandError | undefined {
-  try {
-    WRITE(data, "secrets-write");
-    return undefined;
-  } catch (error) {
-    return new CommandError("BAD_REQUEST", messageOf(error));
-  }
+  const fault = faultOf(WRITE, data, "secrets-write");
+  return fault === undefined ? undefined : new CommandError("BAD_REQUEST", fault);
 }
 
 /** A version's unique id. */

@@ -1,4 +1,4 @@
-import { badRequest } from "../errors.ts";
+import { badRequest, messageOf } from "../errors.ts";
 import { isInteger, isJsonObject, isNonEmptyString, type JsonObject } from "../json/json.ts";
 import { nearestOf } from "../text/text.ts";
 
@@ -32,6 +32,16 @@ export function expect<Value = string>(
   return shape({ description, ...schema }, (value, field) => {
     if (!isValid(value)) throw badRequest(`"${field}" must be ${description}`);
   });
+}
+
+/** Why a value does not have a shape; `undefined` if it has. */
+export function faultOf(check: Shape, value: unknown, field: string): string | undefined {
+  try {
+    check(value, field);
+    return undefined;
+  } catch (error) {
+    return messageOf(error);
+  }
 }
 
 /** Any string. */

@@ -27,6 +27,10 @@ const APPENDED = {
   ...{ hintIndex: 0, hintTerm: 0, round: 1, sentAt: 10.5 },
 };
 
+const notWhole = (field: string) =>
+  `"${field}" must be an integer from 0 to ${Number.MAX_SAFE_INTEGER}`;
+const notName = (field: string) => `"${field}" must be a string of 1 to 64 characters`;
+
 function reasonOf(given: unknown): string | undefined {
   const parsed = parseConsensusMessage(given);
   return parsed.ok ? undefined : parsed.reason;
@@ -35,22 +39,25 @@ function reasonOf(given: unknown): string | undefined {
 Deno.test("a message is taken or refused with its reason", () => {
   const entry = APPEND.entries[0]!;
   const config = { voters: ["a", "b"], learners: ["c"] };
+  const tooMany = `"entries" must be an array of at most ${APPEND_ENTRIES} items`;
+  const astray = "entry 5 does not follow its predecessor";
   const table: [unknown, string | undefined][] = [
     [APPEND, undefined],
     [{ ...APPEND, more: "fields are ignored" }, undefined],
     [{ ...APPEND, entries: [] }, undefined],
     [{ ...APPEND, entries: [{ ...entry, type: "config", data: config }] }, undefined],
-    [null, "not an object"],
-    [{ ...APPEND, term: -1 }, "term is not an integer"],
-    [{ ...APPEND, term: 1e300 }, "term is not an integer"],
-    [{ type: "probe", term: 1 }, "unknown type"],
-    [{ ...APPEND, entries: "x" }, "append: entries is not an array"],
-    [{ ...APPEND, entries: Array(APPEND_ENTRIES + 1) }, `append: over ${APPEND_ENTRIES} entries`],
-    [{ ...APPEND, previousTerm: 4 }, "append: previousTerm is past its term"],
-    [{ ...APPEND, commit: 1.5 }, "append: commit is not a whole"],
+    [null, 'Expected an object in "message"'],
+    [{ ...APPEND, term: -1 }, notWhole("term")],
+    [{ ...APPEND, term: 1e300 }, notWhole("term")],
+    [{ type: "probe", term: 1 }, `"type" must be one of ${CONSENSUS_MESSAGE_TYPES.join(", ")}`],
+    [{ ...APPEND, entries: "x" }, tooMany],
+    [{ ...APPEND, entries: Array(APPEND_ENTRIES + 1) }, tooMany],
+    [{ ...APPEND, previousTerm: 4 }, astray],
+    [{ ...APPEND, previousTerm: 4, entries: [] }, "entry 4 is past the leader's term"],
+    [{ ...APPEND, commit: 1.5 }, notWhole("commit")],
     [
       { ...APPEND, entries: [entry, { ...entry, index: 6, term: 2 }] },
-      "append: entry 6: its term does not follow",
+      "entry 6 does not follow its predecessor",
     ],
     [
       {
@@ -62,38 +69,41 @@ Deno.test("a message is taken or refused with its reason", () => {
     [{ ...APPENDED, tables: Array(TABLES).fill("t") }, undefined],
     [
       { ...APPENDED, tables: Array(TABLES + 1).fill("t") },
-      "appended: tables is not an array of names",
+      `"tables" must be an array of at most ${TABLES} items`,
     ],
-    [{ ...APPENDED, tables: ["t", ""] }, "appended: tables is not an array of names"],
-    [{ ...APPEND, sentAt: "now" }, "append: sentAt is not a number"],
+    [{ ...APPENDED, tables: ["t", ""] }, notName("tables")],
+    [{ ...APPEND, sentAt: "now" }, '"sentAt" must be a number'],
     [{ ...APPEND, electionTimeoutMs: 1_200 }, undefined],
-    [{ ...APPEND, electionTimeoutMs: -1 }, "append: electionTimeoutMs is not an integer"],
-    [{ ...APPEND, electionTimeoutMs: "1" }, "append: electionTimeoutMs is not an integer"],
+    [{ ...APPEND, electionTimeoutMs: -1 }, notWhole("electionTimeoutMs")],
+    [{ ...APPEND, electionTimeoutMs: "1" }, notWhole("electionTimeoutMs")],
     [
       { ...APPEND, entries: [{ ...entry, index: 6 }] },
-      "append: entry 5: its index does not follow",
+      astray,
     ],
-    [{ ...APPEND, entries: [{ ...entry, term: 4 }] }, "append: entry 5: its term does not follow"],
-    [{ ...APPEND, entries: [{ ...entry, term: 1 }] }, "append: entry 5: its term does not follow"],
-    [{ ...APPEND, entries: [{ ...entry, type: "other" }] }, "append: entry 5: unknown type"],
+    [{ ...APPEND, entries: [{ ...entry, term: 4 }] }, "entry 5 is past the leader's term"],
+    [{ ...APPEND, entries: [{ ...entry, term: 1 }] }, astray],
+    [
+      { ...APPEND, entries: [{ ...entry, type: "other" }] },
+      '"type" must be one of noop, command, config',
+    ],
     [
       {
         ...APPEND,
         entries: [{ ...entry, type: "config", data: { voters: ["a", "a"], learners: [] } }],
       },
-      "append: entry 5: config names a node twice",
+      "config names a node twice",
     ],
-    [{ type: "vote", term: 1, pre: 0, granted: true }, "vote: pre is not a flag"],
+    [{ type: "vote", term: 1, pre: 0, granted: true }, '"pre" must be true or false'],
     [{ ...APPEND, life: "a", held: 3 }, undefined],
-    [{ ...APPEND, life: "" }, "append: life is not an id"],
-    [{ ...APPEND, held: -1 }, "append: held is not an integer"],
-    [{ ...APPEND, slowest: "1" }, "append: slowest is not an integer"],
-    [{ ...APPEND, entries: [5] }, "append: entry 5: not an object"],
-    [{ ...APPEND, entries: [{ ...entry, data: undefined }] }, "append: entry 5: no data"],
+    [{ ...APPEND, life: "" }, notName("life")],
+    [{ ...APPEND, held: -1 }, notWhole("held")],
+    [{ ...APPEND, slowest: "1" }, notWhole("slowest")],
+    [{ ...APPEND, entries: [5] }, 'Expected an object in "entries"'],
+    [{ ...APPEND, entries: [{ ...entry, data: undefined }] }, '"data" is missing in "entries"'],
     [{ ...APPEND, entries: [{ ...entry, table: "t" }] }, undefined],
     [
       { ...APPEND, entries: [{ ...entry, table: "t", type: "noop" }] },
-      "append: entry 5: its table is not a name, or not of a command",
+      "only a command has a table",
     ],
   ];
   for (const [given, reason] of table) assertEquals(reasonOf(given), reason, JSON.stringify(given));
@@ -101,37 +111,39 @@ Deno.test("a message is taken or refused with its reason", () => {
 
 Deno.test("each list of a configuration holds ids alone, and no more than fit", () => {
   const ids = (count: number) => Array.from({ length: count }, (_, at) => `n${at}`);
-  const noId = "append: entry 5: config contains an invalid id";
   const table: [config: unknown, reason: string | undefined][] = [
     [{ voters: ids(CONFIG_NODES), learners: [] }, undefined],
     [{ voters: ids(3), learners: ids(CONFIG_NODES).slice(3) }, undefined],
     [
       { voters: ids(3), learners: ids(CONFIG_NODES + 1).slice(3) },
-      `append: entry 5: config has over ${CONFIG_NODES} nodes`,
+      `config has over ${CONFIG_NODES} nodes`,
     ],
-    [{ voters: ["a"], learners: "b" }, "append: entry 5: config lists no voters and learners"],
-    [{ voters: ["a"] }, "append: entry 5: config lists no voters and learners"],
-    [["a"], "append: entry 5: config is not an object"],
+    [
+      { voters: ["a"], learners: "b" },
+      `"learners" must be an array of at most ${CONFIG_NODES} items`,
+    ],
+    [{ voters: ["a"] }, '"learners" is missing in "config"'],
+    [["a"], 'Expected an object in "config"'],
     ...["", 7, null, ["b"], {}, "x".repeat(65)].flatMap((
       stranger,
     ): [config: unknown, reason: string][] => [
-      [{ voters: ["a", stranger], learners: ["c"] }, noId],
-      [{ voters: ["a"], learners: ["c", stranger] }, noId],
+      [{ voters: ["a", stranger], learners: ["c"] }, notName("voters")],
+      [{ voters: ["a"], learners: ["c", stranger] }, notName("learners")],
     ]),
-    [{ voters: ["a"], learners: ["a"] }, "append: entry 5: config names a node twice"],
-    [{ voters: ["a"], learners: ["b", "b"] }, "append: entry 5: config names a node twice"],
+    [{ voters: ["a"], learners: ["a"] }, "config names a node twice"],
+    [{ voters: ["a"], learners: ["b", "b"] }, "config names a node twice"],
     [{ voters: ["a"], learners: ["b"], memory: ["a", "b"], vacant: true }, undefined],
     [
       { voters: ["a"], learners: [], vacant: false },
-      "append: entry 5: config has a vacant that is not true",
+      '"vacant" must be true',
     ],
     [
       { voters: ["a"], learners: [], memory: ["a", "a"] },
-      "append: entry 5: config lists no memory, or a node of it twice",
+      "config names a node twice",
     ],
     [
       { voters: ["a"], learners: [], memory: ["a", "b"] },
-      "append: entry 5: config lists an unknown node in memory",
+      "config lists an unknown node in memory",
     ],
   ];
   for (const [data, reason] of table) {
@@ -146,10 +158,10 @@ Deno.test("a snapshot without a sound configuration is refused", () => {
     true,
   );
   const table: [given: unknown, reason: string][] = [
-    [null, "snapshot is not an object"],
-    [{}, "snapshot has no index and term"],
-    [{ index: 1, term: 1 }, "config is not an object"],
-    [{ index: 1, term: 1, config: { voters: [7] } }, "config lists no voters and learners"],
+    [null, 'Expected an object in "snapshot"'],
+    [{}, '"index" is missing in "snapshot"'],
+    [{ index: 1, term: 1 }, '"config" is missing in "snapshot"'],
+    [{ index: 1, term: 1, config: { voters: [7] } }, notName("voters")],
   ];
   for (const [given, reason] of table) {
     assertEquals(parseSnapshotMeta(given), { ok: false, reason });
