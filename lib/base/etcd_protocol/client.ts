@@ -4,15 +4,14 @@ import type {
   EtcdAuthenticateResponse,
   EtcdBareResponse,
   EtcdCompactionRequest,
-  EtcdDeleteRangeRequest,
   EtcdDeleteRangeResponse,
+  EtcdKeys,
   EtcdLeaseGrantRequest,
   EtcdLeaseRequest,
   EtcdLeaseResponse,
   EtcdLeaseTimeToLiveRequest,
   EtcdLeaseTimeToLiveResponse,
   EtcdPutRequest,
-  EtcdPutResponse,
   EtcdRangeRequest,
   EtcdRangeResponse,
   EtcdStatusResponse,
@@ -27,9 +26,9 @@ export interface EtcdCalls {
   /** Reads keys. */
   range: { request: EtcdRangeRequest; response: EtcdRangeResponse };
   /** Writes a key. */
-  put: { request: EtcdPutRequest; response: EtcdPutResponse };
+  put: { request: EtcdPutRequest; response: EtcdBareResponse };
   /** Deletes keys. */
-  deleteRange: { request: EtcdDeleteRangeRequest; response: EtcdDeleteRangeResponse };
+  deleteRange: { request: EtcdKeys; response: EtcdDeleteRangeResponse };
   /** Runs conditional operations in one revision. */
   txn: { request: EtcdTxnRequest; response: EtcdTxnResponse };
   /** Discards old revisions. */

@@ -1,6 +1,6 @@
 /**
- * The messages of etcd v3, named as in its `rpc.proto` but in camelCase. Requests may omit fields
- * with default values; responses have all fields.
+ * The messages of etcd v3 with the fields that we use, named as in its `rpc.proto` but in
+ * camelCase. Requests may omit fields with default values; responses have all fields.
  *
  * Revisions and versions are safe integers. Cluster and member ids are larger, so they are strings.
  */
@@ -19,8 +19,6 @@ export interface EtcdHeader {
   readonly memberId: string;
   /** The latest revision when it answered; 0 where the request does not reach the keys. */
   readonly revision: number;
-  /** The term of its leader. */
-  readonly raftTerm: number;
 }
 
 /** A response with only a header. */
@@ -69,14 +67,6 @@ export interface EtcdRangeRequest extends EtcdKeys {
   readonly keysOnly?: boolean | undefined;
   /** Whether only `count` is wanted. */
   readonly countOnly?: boolean | undefined;
-  /** Only keys changed at this revision or later. */
-  readonly minModRevision?: number | undefined;
-  /** Only keys changed at this revision or before. */
-  readonly maxModRevision?: number | undefined;
-  /** Only keys created at this revision or later. */
-  readonly minCreateRevision?: number | undefined;
-  /** Only keys created at this revision or before. */
-  readonly maxCreateRevision?: number | undefined;
 }
 
 /** The keys that were read. */
@@ -97,32 +87,14 @@ export interface EtcdPutRequest {
   readonly value?: EtcdBytes | undefined;
   /** The lease to attach. Default: none. */
   readonly lease?: EtcdLeaseId | undefined;
-  /** Whether to return the previous entry. */
-  readonly prevKv?: boolean | undefined;
   /** Whether the key, which must exist, keeps its value. */
   readonly ignoreValue?: boolean | undefined;
-  /** Whether the key, which must exist, keeps its lease. */
-  readonly ignoreLease?: boolean | undefined;
-}
-
-/** A key was written. */
-export interface EtcdPutResponse extends EtcdBareResponse {
-  /** The previous entry, if requested and present. */
-  readonly prevKv?: EtcdKeyValue;
-}
-
-/** Deletes keys. */
-export interface EtcdDeleteRangeRequest extends EtcdKeys {
-  /** Whether to return the deleted entries. */
-  readonly prevKv?: boolean | undefined;
 }
 
 /** Keys were deleted. */
 export interface EtcdDeleteRangeResponse extends EtcdBareResponse {
   /** How many. */
   readonly deleted: number;
-  /** The deleted entries, if requested. */
-  readonly prevKvs: readonly EtcdKeyValue[];
 }
 
 /** A comparison's field and operand. For a missing key, numbers are 0 and values never match. */
@@ -143,13 +115,13 @@ export type EtcdCompare = EtcdKeys & EtcdCompareTarget & {
 export type EtcdRequestOp =
   | { readonly requestRange: EtcdRangeRequest }
   | { readonly requestPut: EtcdPutRequest }
-  | { readonly requestDeleteRange: EtcdDeleteRangeRequest }
+  | { readonly requestDeleteRange: EtcdKeys }
   | { readonly requestTxn: EtcdTxnRequest };
 
 /** The response to one operation. */
 export type EtcdResponseOp =
   | { readonly responseRange: EtcdRangeResponse }
-  | { readonly responsePut: EtcdPutResponse }
+  | { readonly responsePut: EtcdBareResponse }
   | { readonly responseDeleteRange: EtcdDeleteRangeResponse }
   | { readonly responseTxn: EtcdTxnResponse };
 
@@ -175,8 +147,6 @@ export interface EtcdTxnResponse extends EtcdBareResponse {
 export interface EtcdCompactionRequest {
   /** The oldest revision that can still be read. */
   readonly revision: number;
-  /** Whether to respond only once the history is deleted from disk. */
-  readonly physical?: boolean | undefined;
 }
 
 /** Creates a lease. */
@@ -233,8 +203,6 @@ export interface EtcdAuthenticateResponse extends EtcdBareResponse {
 export interface EtcdStatusResponse extends EtcdBareResponse {
   /** Its version, such as `3.4.23`. */
   readonly version: string;
-  /** Bytes of its database. */
-  readonly dbSize: number;
   /** The member that leads; `"0"` if none does. */
   readonly leader: string;
   /** The index of its last committed log entry. */
@@ -243,10 +211,6 @@ export interface EtcdStatusResponse extends EtcdBareResponse {
   readonly raftTerm: number;
   /** Problems such as an alarm, or the lack of a leader. */
   readonly errors: readonly string[];
-  /** Bytes of its database that are in use. */
-  readonly dbSizeInUse: number;
-  /** Whether it has no vote. */
-  readonly isLearner: boolean;
 }
 
 /** Begins a watch. */
@@ -255,24 +219,16 @@ export interface EtcdWatchCreateRequest extends EtcdKeys {
   readonly startRevision?: number | undefined;
   /** Whether etcd sends periodic progress notifications while idle. */
   readonly progressNotify?: boolean | undefined;
-  /** Changes that are left out. */
-  readonly filters?: readonly ("NOPUT" | "NODELETE")[] | undefined;
-  /** Whether events include the previous entry. */
-  readonly prevKv?: boolean | undefined;
   /** The watch's number on this stream. Default: etcd chooses one. */
   readonly watchId?: number | undefined;
   /** Whether a large revision may come in several messages. */
   readonly fragment?: boolean | undefined;
 }
 
-/**
- * A request on the watch stream. Before 3.4.25 and 3.5.8, the response to a `progressRequest` may
- * overtake events.
- */
+/** A request on the watch stream. */
 export type EtcdWatchRequest =
   | { readonly createRequest: EtcdWatchCreateRequest }
-  | { readonly cancelRequest: { readonly watchId: number } }
-  | { readonly progressRequest: Readonly<Record<string, never>> };
+  | { readonly cancelRequest: { readonly watchId: number } };
 
 /** A change of a key. */
 export interface EtcdEvent {
@@ -280,8 +236,6 @@ export interface EtcdEvent {
   readonly type: "PUT" | "DELETE";
   /** The new entry; for a deletion, only `key` and `modRevision`. */
   readonly kv: EtcdKeyValue;
-  /** The previous entry, if requested and not compacted. */
-  readonly prevKv?: EtcdKeyValue;
 }
 
 /**

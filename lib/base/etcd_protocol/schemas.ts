@@ -4,10 +4,10 @@ import type {
   EtcdBareResponse,
   EtcdCompactionRequest,
   EtcdCompare,
-  EtcdDeleteRangeRequest,
   EtcdDeleteRangeResponse,
   EtcdEvent,
   EtcdHeader,
+  EtcdKeys,
   EtcdKeyValue,
   EtcdLeaseGrantRequest,
   EtcdLeaseRequest,
@@ -15,7 +15,6 @@ import type {
   EtcdLeaseTimeToLiveRequest,
   EtcdLeaseTimeToLiveResponse,
   EtcdPutRequest,
-  EtcdPutResponse,
   EtcdRangeRequest,
   EtcdRangeResponse,
   EtcdRequestOp,
@@ -48,7 +47,6 @@ const header = one(
     clusterId: one(1, "id"),
     memberId: one(2, "id"),
     revision: one(3, "whole"),
-    raftTerm: one(4, "whole"),
   }),
 );
 const BARE_RESPONSE = schemaOf<EtcdBareResponse>({ header });
@@ -63,10 +61,6 @@ const RANGE_REQUEST = schemaOf<EtcdRangeRequest>({
   serializable: maybe(7, "flag"),
   keysOnly: maybe(8, "flag"),
   countOnly: maybe(9, "flag"),
-  minModRevision: maybe(10, "whole"),
-  maxModRevision: maybe(11, "whole"),
-  minCreateRevision: maybe(12, "whole"),
-  maxCreateRevision: maybe(13, "whole"),
 });
 const RANGE_RESPONSE = schemaOf<EtcdRangeResponse>({
   header,
@@ -78,20 +72,15 @@ const PUT_REQUEST = schemaOf<EtcdPutRequest>({
   key: one(1, "bytes"),
   value: maybe(2, "bytes"),
   lease: maybe(3, "lease"),
-  prevKv: maybe(4, "flag"),
   ignoreValue: maybe(5, "flag"),
-  ignoreLease: maybe(6, "flag"),
 });
-const PUT_RESPONSE = schemaOf<EtcdPutResponse>({ header, prevKv: maybe(2, KEY_VALUE) });
-const DELETE_REQUEST = schemaOf<EtcdDeleteRangeRequest>({
+const DELETE_REQUEST = schemaOf<EtcdKeys>({
   key: one(1, "bytes"),
   rangeEnd: maybe(2, "bytes"),
-  prevKv: maybe(3, "flag"),
 });
 const DELETE_RESPONSE = schemaOf<EtcdDeleteRangeResponse>({
   header,
   deleted: one(2, "whole"),
-  prevKvs: many(3, KEY_VALUE),
 });
 
 const COMPARE = schemaOf<EtcdCompare>({
@@ -132,7 +121,7 @@ Object.assign(
   RESPONSE_OPERATION,
   schemaOf<EtcdResponseOp>({
     responseRange: maybe(1, RANGE_RESPONSE),
-    responsePut: maybe(2, PUT_RESPONSE),
+    responsePut: maybe(2, BARE_RESPONSE),
     responseDeleteRange: maybe(3, DELETE_RESPONSE),
     responseTxn: maybe(4, TXN_RESPONSE),
   }),
@@ -148,22 +137,18 @@ const LEASE_RESPONSE = schemaOf<EtcdLeaseResponse>({
 const EVENT = schemaOf<EtcdEvent>({
   type: one(1, ["PUT", "DELETE"]),
   kv: one(2, KEY_VALUE),
-  prevKv: maybe(3, KEY_VALUE),
 });
 const WATCH_CREATE_REQUEST = schemaOf<EtcdWatchCreateRequest>({
   key: one(1, "bytes"),
   rangeEnd: maybe(2, "bytes"),
   startRevision: maybe(3, "whole"),
   progressNotify: maybe(4, "flag"),
-  filters: { ...many(5, ["NOPUT", "NODELETE"]), isOptional: true },
-  prevKv: maybe(6, "flag"),
   watchId: maybe(7, "whole"),
   fragment: maybe(8, "flag"),
 });
 const WATCH_REQUEST = schemaOf<EtcdWatchRequest>({
   createRequest: maybe(1, WATCH_CREATE_REQUEST),
   cancelRequest: maybe(2, schemaOf<{ watchId: number }>({ watchId: one(1, "whole") })),
-  progressRequest: maybe(3, schemaOf<object>({})),
 });
 const WATCH_RESPONSE = schemaOf<EtcdWatchResponse>({
   header,
@@ -193,12 +178,12 @@ function method(path: string, request: Schema, response: Schema): Method {
 /** The etcd methods that we use. */
 export const METHODS: Readonly<Record<keyof EtcdCalls | keyof EtcdStreams, Method>> = {
   range: method("KV/Range", RANGE_REQUEST, RANGE_RESPONSE),
-  put: method("KV/Put", PUT_REQUEST, PUT_RESPONSE),
+  put: method("KV/Put", PUT_REQUEST, BARE_RESPONSE),
   deleteRange: method("KV/DeleteRange", DELETE_REQUEST, DELETE_RESPONSE),
   txn: method("KV/Txn", TXN_REQUEST, TXN_RESPONSE),
   compact: method(
     "KV/Compact",
-    schemaOf<EtcdCompactionRequest>({ revision: one(1, "whole"), physical: maybe(2, "flag") }),
+    schemaOf<EtcdCompactionRequest>({ revision: one(1, "whole") }),
     BARE_RESPONSE,
   ),
   leaseGrant: method(
@@ -229,13 +214,10 @@ export const METHODS: Readonly<Record<keyof EtcdCalls | keyof EtcdStreams, Metho
     schemaOf<EtcdStatusResponse>({
       header,
       version: one(2, "text"),
-      dbSize: one(3, "whole"),
       leader: one(4, "id"),
       raftIndex: one(5, "whole"),
       raftTerm: one(6, "whole"),
       errors: many(8, "text"),
-      dbSizeInUse: one(9, "whole"),
-      isLearner: one(10, "flag"),
     }),
   ),
   watch: method("Watch/Watch", WATCH_REQUEST, WATCH_RESPONSE),

@@ -1,4 +1,4 @@
-import type { EtcdCompare, EtcdDeleteRangeRequest } from "../../../base/etcd_protocol/mod.ts";
+import type { EtcdCompare, EtcdKeys } from "../../../base/etcd_protocol/mod.ts";
 import type { CallerDeadline, Doubt } from "../../../cluster/state/access/mod.ts";
 import { CommandError } from "../../../cluster/state/store/mod.ts";
 import { isFull, mayBeDone, noAnswer } from "./errors.ts";
@@ -14,7 +14,7 @@ import type { EtcdRequests } from "./requests.ts";
  */
 export async function deleteFromFull(
   requests: EtcdRequests,
-  ranges: readonly EtcdDeleteRangeRequest[],
+  ranges: readonly EtcdKeys[],
   caller: CallerDeadline,
   doubt: Doubt,
 ): Promise<number | CommandError> {
@@ -32,7 +32,7 @@ export async function deleteFromFull(
 /** Deletes only keys unchanged since they were counted, so a late duplicate spares newer ones. */
 async function deleteCounted(
   requests: EtcdRequests,
-  ranges: readonly EtcdDeleteRangeRequest[],
+  ranges: readonly EtcdKeys[],
   caller: CallerDeadline,
   doubt: Doubt,
 ): Promise<number | CommandError> {
@@ -61,7 +61,7 @@ async function deleteCounted(
 /** This delete is unconditional, so it is not retried after a lost reply: the caller is told. */
 async function deleteOnce(
   requests: EtcdRequests,
-  range: EtcdDeleteRangeRequest,
+  range: EtcdKeys,
   caller: CallerDeadline,
   doubt: Doubt,
 ): Promise<number> {

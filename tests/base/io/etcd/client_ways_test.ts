@@ -123,7 +123,7 @@ Deno.test("each endpoint's health, leadership and alarms are reported", async ()
   assertEquals(stage.states, ["untried", "untried", "untried"]);
   const status = (leader: string, errors: string[]) =>
     encodeMessage(METHODS.status.response, {
-      header: { clusterId: "1", memberId: "5", revision: 1, raftTerm: 1 },
+      header: { clusterId: "1", memberId: "5", revision: 1 },
       ...{ version: "3.5.9", leader, errors },
     });
   stage.answer(0, status("5", ["memberID:5 alarm:NOSPACE ", "memberID:6 alarm:NOSPACE ", " odd "]));
@@ -156,7 +156,7 @@ Deno.test("an endpoint that takes a request and does not answer in time is silen
 
 Deno.test("a user's token is asked of one endpoint after the other, and shown with each request", async () => {
   await using stage = await Stage.start(2, { user: { name: "ada", password: "countess" } });
-  const header = { clusterId: "1", memberId: "5", revision: 1, raftTerm: 1 };
+  const header = { clusterId: "1", memberId: "5", revision: 1 };
   const token = encodeMessage(METHODS.authenticate.response, { header, token: "t" });
   stage.answer(0, EMPTY, UNAVAILABLE);
   stage.answer(1, token, 0, "", () => stage.answer(1, EMPTY));

@@ -20,7 +20,6 @@ const REFUSALS = {
   noKey: [ETCD_CODES.INVALID_ARGUMENT, "key is not provided"],
   keyNotFound: [ETCD_CODES.INVALID_ARGUMENT, "key not found"],
   valueProvided: [ETCD_CODES.INVALID_ARGUMENT, "value is provided"],
-  leaseProvided: [ETCD_CODES.INVALID_ARGUMENT, "lease is provided"],
   tooManyOperations: [ETCD_CODES.INVALID_ARGUMENT, "too many operations in txn request"],
   duplicateKey: [ETCD_CODES.INVALID_ARGUMENT, "duplicate key given in txn request"],
   tooLarge: [ETCD_CODES.INVALID_ARGUMENT, "request is too large"],
@@ -83,10 +82,9 @@ function checkOperation(operation: EtcdRequestOp, limit: number): void {
   if ("requestTxn" in operation) return checkOperations(operation.requestTxn, limit);
   if ("requestRange" in operation) return checkKey(operation.requestRange);
   if ("requestDeleteRange" in operation) return checkKey(operation.requestDeleteRange);
-  const { key, value, lease = 0, ignoreLease, ignoreValue } = operation.requestPut;
+  const { key, value, ignoreValue } = operation.requestPut;
   checkKey({ key });
   if (ignoreValue && (value?.length ?? 0) > 0) throw refusal("valueProvided");
-  if (ignoreLease && String(lease) !== "0") throw refusal("leaseProvided");
 }
 
 function checkKey({ key }: EtcdKeys): void {

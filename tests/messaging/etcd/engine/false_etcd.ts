@@ -221,13 +221,10 @@ export class FalseEtcd implements Disposable {
     status: () => ({
       header: this.#header(),
       version: "3.4.23",
-      dbSize: 20_480,
       leader: this.#hasLeader ? MEMBER : "0",
       raftTerm: this.#raftTerm,
       errors: this.#hasLeader ? [] : ["etcdserver: no leader"],
       raftIndex: 0,
-      dbSizeInUse: 16_384,
-      isLearner: false,
     }),
   };
 
@@ -246,7 +243,6 @@ export class FalseEtcd implements Disposable {
       clusterId: this.#clusterId,
       memberId: MEMBER,
       revision: this.#keys.revision,
-      raftTerm: this.#raftTerm,
     };
   }
 

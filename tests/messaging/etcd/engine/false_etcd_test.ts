@@ -84,7 +84,8 @@ Deno.test("without a leader only serializable reads are answered", async () => {
   assertEquals((await client.call("range", { key: b("a"), serializable: true })).count, 1);
   assertEquals((await client.call("status", {})).leader, "0");
   etcd.electLeader();
-  assertEquals((await putA(client)).header.raftTerm, 3);
+  await putA(client);
+  assertEquals((await client.call("status", {})).raftTerm, 3);
 });
 
 Deno.test("a replaced store is recognized by its cluster id and revision", async () => {

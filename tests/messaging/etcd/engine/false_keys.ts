@@ -1,4 +1,5 @@
 import type {
+  EtcdBareResponse,
   EtcdCompare,
   EtcdEvent,
   EtcdHeader,
@@ -6,7 +7,6 @@ import type {
   EtcdKeyValue,
   EtcdLeaseId,
   EtcdPutRequest,
-  EtcdPutResponse,
   EtcdRangeRequest,
   EtcdRangeResponse,
   EtcdRequestOp,
@@ -83,7 +83,7 @@ export class FalseKeys {
 
   /** The revision of an answer: within a transaction its own, once it has changed something. */
   header(): EtcdHeader {
-    return { clusterId: "0", memberId: "0", revision: this.#current, raftTerm: 0 };
+    return { clusterId: "0", memberId: "0", revision: this.#current };
   }
 
   get #current(): number {
@@ -113,16 +113,14 @@ export class FalseKeys {
       if ("requestTxn" in operation) {
         return { responseTxn: this.#run(inner.get(operation.requestTxn) as Path) };
       }
-      const { prevKv = false } = operation.requestDeleteRange;
       const found = this.#select(operation.requestDeleteRange);
       for (const { key } of found) this.#delete(textOf(key));
-      const prevKvs = prevKv ? found : [];
-      return { responseDeleteRange: { header: this.header(), deleted: found.length, prevKvs } };
+      return { responseDeleteRange: { header: this.header(), deleted: found.length } };
     });
     return { header: { ...this.header(), revision: 0 }, succeeded: holds, responses };
   }
 
-  #put({ key, ...request }: EtcdPutRequest): EtcdPutResponse {
+  #put({ key, ...request }: EtcdPutRequest): EtcdBareResponse {
     const name = textOf(key);
     const before = this.at(name);
     const kv = {
@@ -131,14 +129,11 @@ export class FalseKeys {
       modRevision: this.revision + 1,
       version: (before?.version ?? 0) + 1,
       value: sentBytes((request.ignoreValue ? before?.value : request.value) ?? EMPTY),
-      lease: (request.ignoreLease ? before?.lease : request.lease) ?? 0,
+      lease: request.lease ?? 0,
     };
     this.#leases.move(name, before?.lease ?? 0, kv.lease);
-    this.#add(name, { type: "PUT", kv }, before);
-    return {
-      header: this.header(),
-      ...request.prevKv && before !== undefined && { prevKv: before },
-    };
+    this.#add(name, { type: "PUT", kv });
+    return { header: this.header() };
   }
 
   #delete(key: string): void {
@@ -147,14 +142,14 @@ export class FalseKeys {
     const none = { createRevision: 0, version: 0, value: EMPTY, lease: 0 };
     this.#leases.move(key, before.lease, 0);
     const kv = { key: bytesOf(key), modRevision: this.revision + 1, ...none };
-    this.#add(key, { type: "DELETE", kv }, before);
+    this.#add(key, { type: "DELETE", kv });
   }
 
-  #add(key: string, event: EtcdEvent, before: EtcdKeyValue | undefined): void {
+  #add(key: string, event: EtcdEvent): void {
     const versions = this.#versions.get(key);
     if (versions === undefined) this.#versions.set(key, [event.kv]);
     else versions.push(event.kv);
-    this.events.push({ ...event, ...before !== undefined && { prevKv: before } });
+    this.events.push(event);
   }
 
   #select(keys: EtcdKeys, revision?: number): EtcdKeyValue[] {
@@ -168,20 +163,14 @@ export class FalseKeys {
   #range(request: EtcdRangeRequest): EtcdRangeResponse {
     const revision = request.revision ?? 0;
     const found = this.#select(request, revision > 0 ? revision : Infinity);
-    const isBetween = (value: number, low = 0, high = 0) =>
-      value >= low && (high === 0 || value <= high);
-    const kept = found.filter((kv) =>
-      isBetween(kv.modRevision, request.minModRevision, request.maxModRevision) &&
-      isBetween(kv.createRevision, request.minCreateRevision, request.maxCreateRevision)
-    );
-    sort(kept, request);
+    sort(found, request);
     const limit = request.limit || Infinity;
-    const kvs = request.countOnly ? [] : kept.slice(0, limit);
+    const kvs = request.countOnly ? [] : found.slice(0, limit);
     return {
       header: this.header(),
       // Like etcd 3.7, which leaves out the lease too.
       kvs: request.keysOnly ? kvs.map((kv) => ({ ...kv, value: EMPTY, lease: 0 })) : kvs,
-      more: !request.countOnly && kept.length > limit,
+      more: !request.countOnly && found.length > limit,
       count: found.length,
     };
   }
@@ -210,8 +199,8 @@ export class FalseKeys {
         if (revision > this.revision) throw refusal("future");
         if (revision > 0 && revision < this.compactRevision) throw refusal("compacted");
       } else if ("requestPut" in operation) {
-        const { key, lease = 0, ignoreLease, ignoreValue } = operation.requestPut;
-        if ((ignoreLease || ignoreValue) && this.at(textOf(key)) === undefined) {
+        const { key, lease = 0, ignoreValue } = operation.requestPut;
+        if (ignoreValue && this.at(textOf(key)) === undefined) {
           throw refusal("keyNotFound");
         }
         if (String(lease) !== "0" && !this.#leases.has(lease)) throw refusal("leaseNotFound");

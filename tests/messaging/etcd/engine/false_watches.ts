@@ -47,7 +47,6 @@ export class FalseWatches {
 
   receive(request: EtcdWatchRequest): void {
     if ("createRequest" in request) this.#create(request.createRequest);
-    else if ("progressRequest" in request) this.#say(-1, {});
     else if (this.#watches.delete(request.cancelRequest.watchId)) {
       this.#say(request.cancelRequest.watchId, { canceled: true });
     }
@@ -92,18 +91,11 @@ export class FalseWatches {
       this.#watches.delete(watch.id);
       return this.#say(watch.id, { canceled: true, compactRevision });
     }
-    const events = this.#keys.events.filter(({ type, kv }) =>
-      kv.modRevision >= watch.next && isWithin(watch, textOf(kv.key)) &&
-      !watch.filters?.includes(`NO${type}`)
+    const events = this.#keys.events.filter(({ kv }) =>
+      kv.modRevision >= watch.next && isWithin(watch, textOf(kv.key))
     );
     watch.next = Math.max(watch.next, revision + 1);
-    const told = events.map((event): EtcdEvent => {
-      const { prevKv, ...bare } = event;
-      // What was there before may be forgotten by now.
-      const isKept = (prevKv?.modRevision ?? 0) >= compactRevision;
-      return watch.prevKv && prevKv !== undefined && isKept ? event : bare;
-    });
-    for (const batch of byRevisions(told, this.#limits.revisions)) {
+    for (const batch of byRevisions(events, this.#limits.revisions)) {
       const fragments = watch.fragment ? byBytes(batch, this.#limits.bytes) : [batch];
       fragments.forEach((each, index) =>
         this.#say(watch.id, { events: each, fragment: index < fragments.length - 1 })

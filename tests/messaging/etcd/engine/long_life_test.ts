@@ -28,7 +28,7 @@ Deno.test("watches begin also when the token of their stream has run out", async
   }
 });
 
-Deno.test("an idle stream stays open, however etcd handles progress requests", async () => {
+Deno.test("an idle stream stays open", async () => {
   const clock = new LeapingClock();
   using engines = new FalseEngines({ clock });
   const client = engines.etcd.client();
@@ -40,11 +40,7 @@ Deno.test("an idle stream stays open, however etcd handles progress requests", a
     close: () => client.close(),
     open: (name, handler) => {
       opened++;
-      const stream = client.open(name, handler);
-      return {
-        close: () => stream.close(),
-        send: (request) => "progressRequest" in request ? undefined : stream.send(request),
-      };
+      return client.open(name, handler);
     },
   };
   const random = new SeededRandom(3);

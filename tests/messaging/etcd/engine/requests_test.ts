@@ -99,7 +99,7 @@ Deno.test("a permanent refusal is not retried", async () => {
 });
 
 Deno.test("requests stop if etcd loses revisions or is replaced", () => {
-  const about = { clusterId: "1", memberId: "1", revision: 7, raftTerm: 1 };
+  const about = { clusterId: "1", memberId: "1", revision: 7 };
   const lost = new Asking();
   lost.requests.checkHeader(about, 0);
   lost.requests.checkHeader(about, 7);
@@ -131,8 +131,7 @@ Deno.test("only linearizable replies are checked against the latest revision", a
   ];
   for (const [name, request, isLatest] of table) {
     let revision = 9;
-    const call = () =>
-      Promise.resolve({ header: { clusterId: "1", memberId: "1", revision, raftTerm: 1 } });
+    const call = () => Promise.resolve({ header: { clusterId: "1", memberId: "1", revision } });
     const { requests, clock, failures } = new Asking({ call } as unknown as EtcdClient);
     const caller = new CallerDeadline(clock, {});
     const ask = () => requests.once(name, request as { key: typeof key; id: number }, caller, 1);

@@ -4,7 +4,7 @@ import { KeyNames } from "../../../../lib/messaging/etcd/engine/key_names.ts";
 import { WatchFeed } from "../../../../lib/messaging/etcd/engine/watch_feed.ts";
 
 const names = new KeyNames("");
-const header = { clusterId: "1", memberId: "1", revision: 0, raftTerm: 1 };
+const header = { clusterId: "1", memberId: "1", revision: 0 };
 
 /** A message of a watch: puts as `key@revision`, with further fields as they are given. */
 function message(puts: string[], more: Partial<EtcdWatchResponse> = {}): EtcdWatchResponse {

@@ -56,7 +56,7 @@ class Streams {
   /** etcd says something, by default that the watch has begun. */
   tell(message: Partial<EtcdWatchResponse> = {}, stream: Opened = this.last): void {
     stream.handler.onMessage({
-      header: { clusterId: "1", memberId: "1", revision: 9, raftTerm: 1 },
+      header: { clusterId: "1", memberId: "1", revision: 9 },
       ...{ watchId: 1, created: true, canceled: false, cancelReason: "", compactRevision: 0 },
       ...{ fragment: false, events: [] },
       ...message,
@@ -263,7 +263,7 @@ Deno.test("all watches stop if another etcd replies", () => {
   const watcher = new Watcher("a");
   streams.watches.add(watcher);
   streams.tell();
-  streams.tell({ header: { clusterId: "2", memberId: "1", revision: 9, raftTerm: 1 } });
+  streams.tell({ header: { clusterId: "2", memberId: "1", revision: 9 } });
   assertEquals(watcher.take(), ["restart", "news", "silent"]);
   assertEquals([streams.last.isClosed, streams.due, streams.watches.size], [true, undefined, 0]);
 });
@@ -275,7 +275,7 @@ Deno.test("where the server assigns ids, watches are created in turn and ended b
   streams.tell({ watchId: 0 });
   ends[1]?.();
   assertEquals(streams.last.said.splice(0), ["a@5 as 1", "b@5 as 2"]);
-  streams.tell({ watchId: 1, header: { clusterId: "0", memberId: "0", revision: 5, raftTerm: 0 } });
+  streams.tell({ watchId: 1, header: { clusterId: "0", memberId: "0", revision: 5 } });
   assertEquals(streams.last.said, ["end 1", "c@5 as 3"]);
   streams.tell({ watchId: 2 });
   for (const each of watchers) each.take();

@@ -212,7 +212,7 @@ function puts(values: Record<string, string>, fragment = false): EtcdWatchRespon
     return { type: "PUT", kv: { key: name as Uint8Array, value: bytes as Uint8Array, ...about } };
   });
   return {
-    ...{ header: { clusterId: "1", memberId: "1", revision: 5, raftTerm: 1 }, watchId: 1 },
+    ...{ header: { clusterId: "1", memberId: "1", revision: 5 }, watchId: 1 },
     ...{ created: false, canceled: false, cancelReason: "", compactRevision: 0, fragment, events },
   };
 }
