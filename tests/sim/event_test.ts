@@ -1,5 +1,6 @@
+import { Fifo } from "../../lib/base/core/mod.ts";
 import { assertRejects } from "@std/assert";
-import { Fifo, Routes, Sequences } from "../../lib/messaging/pubsub/fanout/mod.ts";
+import { Routes, Sequences } from "../../lib/messaging/pubsub/fanout/mod.ts";
 import { Mesh } from "../../lib/messaging/pubsub/mesh.ts";
 import { RemoteMember } from "../../lib/messaging/pubsub/remote_member.ts";
 import { Violation } from "../support/violation.ts";

@@ -8,6 +8,7 @@ import {
   onAbort,
   PriorityQueue,
   sleep,
+  tally,
 } from "../core/mod.ts";
 import { failureOf } from "../wire/mod.ts";
 import type { InternalCallOptions } from "./call_context.ts";
@@ -61,11 +62,7 @@ function enqueue(
   options: InternalCallOptions,
   start: () => void,
 ): () => void {
-  const count = (change: number): void => {
-    const left = (callers.get(options.caller) ?? 0) + change;
-    if (left > 0) callers.set(options.caller, left);
-    else callers.delete(options.caller);
-  };
+  const count = (change: number) => tally(callers, options.caller, change);
   const entry = (): void => {
     count(-1);
     start();

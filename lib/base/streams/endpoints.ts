@@ -1,4 +1,4 @@
-import { ClusterError, type Json, type Millis, parsedJson, type Timer } from "../core/mod.ts";
+import { ClusterError, Fifo, type Json, type Millis, parsedJson, type Timer } from "../core/mod.ts";
 import { type Chunk, chunkOf, type ChunkSink, detached, type Flow } from "./flow.ts";
 import { CREDIT_STEP_BYTES, WAITING_SENDS, WIDE_WINDOW_BYTES, WIDE_WINDOW_MS } from "./limits.ts";
 import type { Pipe } from "./pipe.ts";
@@ -7,9 +7,7 @@ import type { Pipe } from "./pipe.ts";
 export class ChunkReader implements ChunkSink, AsyncIterableIterator<Json> {
   readonly #pipe: Pipe;
   readonly #flow: Flow;
-  #arriving: Chunk[] = [];
-  /** Older than `#arriving`, and reversed. */
-  #ready: Chunk[] = [];
+  readonly #chunks = new Fifo<Chunk>();
   #consumed = 0;
   /** Where and when the current measurement of its speed began. */
   #lap: { readonly consumed: number; readonly at: Millis } | undefined;
@@ -30,7 +28,7 @@ export class ChunkReader implements ChunkSink, AsyncIterableIterator<Json> {
 
   /** Buffers a chunk; credit bounds how many. */
   push(chunk: Chunk): void {
-    this.#arriving.push(detached(chunk));
+    this.#chunks.push(detached(chunk));
     this.#wake();
   }
 
@@ -41,22 +39,20 @@ export class ChunkReader implements ChunkSink, AsyncIterableIterator<Json> {
 
   /** Drops unread chunks. If there are any, reading on throws `reason`. */
   discard(reason: ClusterError): void {
-    if (this.#arriving.length + this.#ready.length > 0) this.#discardedBy = reason;
-    this.#arriving = [];
-    this.#ready = [];
+    if (this.#chunks.takeAll().length > 0) this.#discardedBy = reason;
   }
 
   /** The next chunk. Chunks that arrived before an error come before it. */
   async next(): Promise<IteratorResult<Json, undefined>> {
     if (!this.#flow.isOpen) this.#credit();
-    while (this.#ready.length === 0) {
-      if (this.#arriving.length > 0) this.#ready = this.#arriving.splice(0).reverse();
-      else if (this.#discardedBy !== undefined) throw this.#discardedBy;
+    let chunk: Chunk | undefined;
+    while ((chunk = this.#chunks.shift()) === undefined) {
+      if (this.#discardedBy !== undefined) throw this.#discardedBy;
       else if (this.#flow.isEnded) return { done: true, value: undefined };
       else if (this.#pipe.closedBy !== undefined) throw this.#pipe.closedBy;
       else await (this.#changed ??= Promise.withResolvers()).promise;
     }
-    const { body, bytes } = this.#ready.pop() as Chunk;
+    const { body, bytes } = chunk;
     this.#consumed += bytes;
     if (this.#consumed - this.#flow.consumed >= CREDIT_STEP_BYTES) this.#credit();
     return { done: false, value: this.#pipe.readsCarried ? body : parsedJson(body) };

@@ -1,9 +1,8 @@
-import { ClusterError } from "../../base/core/mod.ts";
+import { ClusterError, Fifo } from "../../base/core/mod.ts";
 import {
   BACKLOG_CHARACTERS,
   type EventBudget,
   type EventHolder,
-  Fifo,
   IN_FLIGHT_CHARACTERS,
 } from "./fanout/mod.ts";
 import type { Receipt } from "./messages.ts";

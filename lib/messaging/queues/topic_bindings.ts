@@ -1,12 +1,13 @@
-import { ClusterError, isInDoubt, type Millis, OUTCOME_UNKNOWN } from "../../base/core/mod.ts";
+import {
+  ClusterError,
+  Fifo,
+  isInDoubt,
+  type Millis,
+  OUTCOME_UNKNOWN,
+} from "../../base/core/mod.ts";
 import type { NodeContext } from "../../base/part/mod.ts";
 import type { Publication } from "../pubsub/client/mod.ts";
-import {
-  BACKLOG_CHARACTERS,
-  type EncodedEvent,
-  EVENT_BATCH_BYTES,
-  Fifo,
-} from "../pubsub/fanout/mod.ts";
+import { BACKLOG_CHARACTERS, type EncodedEvent, EVENT_BATCH_BYTES } from "../pubsub/fanout/mod.ts";
 import type { EventStore } from "../pubsub/mod.ts";
 import type { BoundTopics } from "./bound_topics.ts";
 import { BATCH_JOBS, type QueueEngine, type QueueReply } from "./protocol/mod.ts";

@@ -1,5 +1,5 @@
 import { cpuUsage } from "node:process";
-import type { Millis } from "../../core/mod.ts";
+import { type Millis, tally } from "../../core/mod.ts";
 import { TimeBudget } from "../read_scheduler.ts";
 import {
   HANDSHAKE_BURST_MS,
@@ -53,9 +53,7 @@ export class Handshakes {
   /** Releases a slot. */
   ended(host: string): void {
     this.#count--;
-    const left = (this.#ofHost.get(host) ?? 1) - 1;
-    if (left > 0) this.#ofHost.set(host, left);
-    else this.#ofHost.delete(host);
+    tally(this.#ofHost, host, -1);
   }
 }
 

@@ -1,4 +1,4 @@
-import { type ErrorData, isInteger } from "../../../base/core/mod.ts";
+import { type ErrorData, isInteger, tally } from "../../../base/core/mod.ts";
 import { WATCH_EVENTS, WATCHES } from "./limits.ts";
 import { bad, checkKey, CommandError } from "./checks.ts";
 import type { Deletion } from "./key_history.ts";
@@ -209,19 +209,15 @@ export class Watches {
   #index(watch: Watch): void {
     const { key, prefix } = watch.selector;
     if (key !== undefined) addTo(this.#byKey, key, watch);
-    else if (addTo(this.#byPrefix, prefix, watch)) this.#countLength(prefix.length, 1);
+    else if (addTo(this.#byPrefix, prefix, watch)) tally(this.#prefixLengths, prefix.length, 1);
   }
 
   #unindex(watch: Watch): void {
     const { key, prefix } = watch.selector;
     if (key !== undefined) removeFrom(this.#byKey, key, watch);
-    else if (removeFrom(this.#byPrefix, prefix, watch)) this.#countLength(prefix.length, -1);
-  }
-
-  #countLength(length: number, change: number): void {
-    const count = (this.#prefixLengths.get(length) ?? 0) + change;
-    if (count === 0) this.#prefixLengths.delete(length);
-    else this.#prefixLengths.set(length, count);
+    else if (removeFrom(this.#byPrefix, prefix, watch)) {
+      tally(this.#prefixLengths, prefix.length, -1);
+    }
   }
 }
 

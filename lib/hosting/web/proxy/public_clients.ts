@@ -1,4 +1,4 @@
-import { type NodeId, Semaphore } from "../../../base/core/mod.ts";
+import { type NodeId, Semaphore, tally } from "../../../base/core/mod.ts";
 import {
   PUBLIC_ADDRESS_CONNECTIONS,
   PUBLIC_CONNECTIONS,
@@ -22,8 +22,8 @@ export class PublicClients {
       { key: `${port} ${senderOf(address)}`, most: PUBLIC_ADDRESS_CONNECTIONS },
     ];
     if (limits.some(({ key, most }) => (this.#counts.get(key) ?? 0) >= most)) return undefined;
-    for (const { key } of limits) this.#count(key, 1);
-    return { [Symbol.dispose]: () => limits.forEach(({ key }) => this.#count(key, -1)) };
+    for (const { key } of limits) tally(this.#counts, key, 1);
+    return { [Symbol.dispose]: () => limits.forEach(({ key }) => tally(this.#counts, key, -1)) };
   }
 
   /** Takes turns to connect to a peer, because all handshakes with it share one queue. */
@@ -36,12 +36,6 @@ export class PublicClients {
     } finally {
       if (--dials.clients === 0) this.#dials.delete(peer);
     }
-  }
-
-  #count(key: string, change: number): void {
-    const count = (this.#counts.get(key) ?? 0) + change;
-    if (count === 0) this.#counts.delete(key);
-    else this.#counts.set(key, count);
   }
 }
 

@@ -1,4 +1,4 @@
-import type { JsonObject, NodeId } from "../../../base/core/mod.ts";
+import { type JsonObject, type NodeId, tally } from "../../../base/core/mod.ts";
 import { isPortRoute, programOfRoute } from "../../routes/mod.ts";
 import {
   ANNOUNCED_PORTS,
@@ -56,14 +56,14 @@ export class TcpInstances implements StreamService {
 
   async receive(incoming: IncomingStream): Promise<void> {
     const { program } = incoming;
-    const isFull = this.#count(program, 1) > RELAY_CONNECTIONS;
+    const isFull = tally(this.#incoming, program, 1) > RELAY_CONNECTIONS;
     const worker = isFull ? undefined : await this.#connectHere(program);
     const stream = worker && incoming.accept();
     if (worker === undefined) {
       incoming.refuse(`${program} ${isFull ? "has too many connections" : "is not ready"}`);
     } else if (stream === undefined) worker.close();
     else await splice(new FramedStream(stream), worker);
-    this.#count(program, -1);
+    tally(this.#incoming, program, -1);
   }
 
   /**
@@ -149,13 +149,6 @@ export class TcpInstances implements StreamService {
     // connection.
     end.close();
     throw new Error("The worker is stopping");
-  }
-
-  #count(program: string, change: number): number {
-    const count = (this.#incoming.get(program) ?? 0) + change;
-    if (count === 0) this.#incoming.delete(program);
-    else this.#incoming.set(program, count);
-    return count;
   }
 }
 

@@ -1,3 +1,4 @@
+import { tally } from "../../../base/core/mod.ts";
 import {
   HTTP2_LOAN_GROWTH,
   HTTP2_LOAN_PARTS,
@@ -21,9 +22,7 @@ export class WindowLoans {
 
   /** Lends bytes, or takes them back if they are negative. */
   change(address: string, bytes: number): void {
-    const addressBytes = (this.#byAddress.get(address) ?? 0) + bytes;
-    if (addressBytes === 0) this.#byAddress.delete(address);
-    else this.#byAddress.set(address, addressBytes);
+    tally(this.#byAddress, address, bytes);
     this.#total += bytes;
   }
 }

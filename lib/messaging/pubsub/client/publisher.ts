@@ -3,6 +3,7 @@ import {
   checkOptions,
   type Clock,
   ClusterError,
+  Fifo,
   isInDoubt,
   type Millis,
   type OptionAdvice,
@@ -14,7 +15,6 @@ import {
   type EncodedEvent,
   EVENT_BATCH_BYTES,
   EventEncoder,
-  Fifo,
   HELD_UP_MS,
   REQUEST_EVENTS,
 } from "../fanout/mod.ts";

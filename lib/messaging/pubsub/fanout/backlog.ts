@@ -1,6 +1,6 @@
+import { Fifo } from "../../../base/core/mod.ts";
 import { Batch, type Loss } from "./batch.ts";
 import type { EventBudget, EventHolder } from "./budget.ts";
-import { Fifo } from "./fifo.ts";
 import {
   BACKLOG_CHARACTERS,
   CONGESTED_CHARACTERS,

@@ -7,7 +7,6 @@
 export * from "./backlog.ts";
 export * from "./batch.ts";
 export * from "./budget.ts";
-export * from "./fifo.ts";
 export * from "./limits.ts";
 export * from "./routes.ts";
 export * from "./topics.ts";
