@@ -1,5 +1,7 @@
 import { BODY_LEAST_BYTES } from "../limits.ts";
-import type { RequestHead } from "./headers.ts";
+import type { FileResponse } from "./file_response.ts";
+import { streamFile } from "./file_source.ts";
+import { headerMap, type RequestHead } from "./headers.ts";
 import type {
   BodySource,
   ProxyRequest,
@@ -135,6 +137,16 @@ export class Attempt {
   dropWorker(): void {
     this.#worker?.destroy();
     this.#worker = this.upload = undefined;
+  }
+
+  /** Takes the response from a file, whose bytes reach `listener` as a worker's would. */
+  serveFile(
+    { status, headers, body = [] }: FileResponse,
+    listener: ResponseListener,
+    failed: (error: Error) => void,
+  ): void {
+    this.incoming = { status, reason: undefined, headers: headerMap(headers), rawHeaders: headers };
+    this.source = streamFile(body, listener, failed);
   }
 
   /** Ends it, and cancels whatever is still in progress. */

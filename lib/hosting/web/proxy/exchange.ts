@@ -8,21 +8,12 @@ import {
   TURN_READ_BYTES,
   WRITE_BYTES,
 } from "../limits.ts";
-import { assetResponse, unconditional } from "./asset_response.ts";
+import { assetResponse, type CorsProbe, corsProbeFor, probeRequest } from "./asset_response.ts";
 import type { Asset } from "./assets.ts";
 import { Attempt } from "./attempt.ts";
 import type { ClientConnection, InFlight } from "./client_connection.ts";
 import type { FileResponse } from "./file_response.ts";
-import { streamFile } from "./file_source.ts";
-import type { HeaderRules } from "./header_rules.ts";
-import {
-  headerMap,
-  readHead,
-  type RequestHead,
-  responseHeaders,
-  responseTrailers,
-  SAFE_METHODS,
-} from "./headers.ts";
+import { readHead, type RequestHead, responseTrailers } from "./headers.ts";
 import { refusalOf, REFUSED_STREAM_HEADER } from "./hop.ts";
 import type { ListeningPort } from "./listening_port.ts";
 import type {
@@ -37,12 +28,16 @@ import type { ProxyLimits } from "./proxy_limits.ts";
 import type { ProxyRoute } from "./proxy_route.ts";
 import { redirectOrChallenge } from "./redirects.ts";
 import { logProblem, recordRequest } from "./request_log.ts";
-import { ResponseHold } from "./response_hold.ts";
+import {
+  INVALID_RESPONSE,
+  type ResponseContext,
+  type ResponseOwner,
+  ResponseRelay,
+} from "./response_relay.ts";
 import { ResponseWriter } from "./response_writer.ts";
-import type { StandbyWaits } from "./standby_waits.ts";
 import { awaitsRoute } from "./starting_sites.ts";
 import type { StaticSite } from "./static_site.ts";
-import { MALFORMED_BODY, type Upload } from "./upload.ts";
+import { MALFORMED_BODY } from "./upload.ts";
 import { Upstream } from "./upstream.ts";
 import type { WaitingUpload, WaitingUploads } from "./waiting_uploads.ts";
 import { type Applicant, readinessOf, WorkerChoice } from "./worker_choice.ts";
@@ -50,29 +45,21 @@ import { type WorkerRequest, workerRequest } from "./worker_request.ts";
 
 const UP_PATH = /^\/\.muster\/up(?:\?|$)/;
 const CONTINUE = /\b100-continue\b/i;
-const INVALID_RESPONSE = "The worker sent an invalid response";
 const STARTING: OwnAnswer = { status: 503, reason: "The program is starting" };
 const SLOW_BODY: OwnAnswer = { status: 408, reason: "The request body is too slow" };
-const UNCONFIRMED: OwnAnswer = {
-  status: 503,
-  reason: "The request was executed, but its changes may be lost",
-  cause: "the standby has not confirmed them",
-  isLogged: true,
-};
 
 /** What a request needs from its server. */
-export interface ExchangeContext {
+export interface ExchangeContext extends ResponseContext {
   readonly limits: ProxyLimits;
-  readonly isStopping: boolean;
   readonly isDrained: boolean;
   readonly ports: Iterable<ListeningPort>;
   readonly uploads: WaitingUploads;
-  readonly standbys: StandbyWaits;
 }
 
 /**
  * One request and its response. It decides what happens next, while `WorkerChoice` finds a worker,
- * an `Attempt` talks to that worker, and the `ResponseWriter` talks to the client.
+ * an `Attempt` talks to that worker, the `ResponseRelay` lets its response through, and the
+ * `ResponseWriter` talks to the client.
  *
  * A request goes to another worker only if it was not sent, or if it is a GET or HEAD without a
  * body and the client has none of the response. Nothing is sent until a connection is established,
@@ -82,13 +69,15 @@ export interface ExchangeContext {
  * Another member can take the place of a worker (see `hop.ts`). `upstream.peer` is set on the
  * member that forwards the request, and `client.hop` on the one that receives it.
  */
-export class Exchange implements InFlight, ResponseListener, Applicant, WaitingUpload {
+export class Exchange
+  implements InFlight, ResponseListener, Applicant, ResponseOwner, WaitingUpload {
   readonly request: ProxyRequest;
   readonly #context: ExchangeContext;
   readonly #port: ListeningPort;
   readonly #client: ClientConnection;
   readonly #choice: WorkerChoice;
   readonly #writer: ResponseWriter;
+  readonly #relay: ResponseRelay;
   #attempt: Attempt | undefined;
   #head!: RequestHead;
   #startedAt = 0;
@@ -99,8 +88,8 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
   #isDuplex = false;
   #isTruncated = false;
   #isFinished = false;
-  /** Set while a HEAD for a similar file (`path`) fetches the CORS headers to send with `asset`. */
-  #probe: { readonly asset: Asset; readonly path: string } | undefined;
+  /** Set while the worker is asked for the CORS headers to send with an asset. */
+  #probe: CorsProbe | undefined;
   /** The last worker or member that got the request. */
   #servedBy: Upstream | undefined;
 
@@ -117,6 +106,7 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
     this.#client = client;
     this.#choice = new WorkerChoice(context.limits, port, client, this);
     this.#writer = new ResponseWriter(request, response);
+    this.#relay = new ResponseRelay(context, port, this.#choice, this.#writer, this);
   }
 
   // Finding a worker.
@@ -125,17 +115,17 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
     this.#startedAt = performance.now();
     const { headers: { expect }, httpVersion, body } = this.request;
     if (expect !== undefined && httpVersion === "1.1" && !CONTINUE.test(expect)) {
-      return this.#answer({ status: 417, reason: "Only 100-continue can be expected" });
+      return this.answer({ status: 417, reason: "Only 100-continue can be expected" });
     }
     const head = readHead(this.request);
-    if (typeof head === "string") return this.#answer({ status: 400, reason: head });
+    if (typeof head === "string") return this.answer({ status: 400, reason: head });
     this.#head = head;
     if (this.#isTruncated) {
       // This only finds the route, whose log and statistics get the 400.
       this.#choice.choose(head, this.#startedAt, false);
       return this.truncate();
     }
-    if (head.path === "*") return this.#answer({ status: 200, reason: "OK" });
+    if (head.path === "*") return this.answer({ status: 200, reason: "OK" });
     if (head.hasBody) body.onReadable = () => this.#passBody();
     // There is no body to refuse, but Java's client waits for the 100 all the same.
     else this.#continue();
@@ -148,12 +138,12 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
     const head = this.#head;
     const own = this.#port.number === 80 &&
       redirectOrChallenge(this.#port, head, this.#client.localAddress, this.#context.ports);
-    if (own) return this.#answer({ status: own.status, reason: own.body, headers: own.headers });
+    if (own) return this.answer({ status: own.status, reason: own.body, headers: own.headers });
     const isStarting = !!this.#port.facts.startingSites?.length && !this.#client.hop &&
       awaitsRoute(this.#port, head, this.#client.localAddress);
     if (UP_PATH.test(head.path)) {
       this.#port.probedAt = this.#startedAt;
-      return this.#answer(this.#readiness(isStarting));
+      return this.answer(this.#readiness(isStarting));
     }
     if (isStarting) return this.#awaitRoute(now);
     this.#isDuplex = head.hasBody && head.bodyBytes === undefined && this.#choice.isForHttp2(head);
@@ -176,7 +166,7 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
     const { limits, isStopping } = this.#context;
     const isFull = this.#port.awaitingRoute >= limits.waiting;
     const isLate = now - this.#startedAt >= FIRST_WORKER_MS;
-    if (isFull || isLate || isStopping) return this.#answer(STARTING);
+    if (isFull || isLate || isStopping) return this.answer(STARTING);
     this.#isAwaitingRoute = true;
     this.#port.awaitingRoute++;
   }
@@ -201,7 +191,7 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
     const chosen = this.#choice.choose(this.#head, now, !this.#isAwaitingBody);
     if (chosen === undefined) return;
     if (!(chosen instanceof Upstream)) {
-      return "body" in chosen ? this.#respond(chosen) : this.#answer(chosen);
+      return "body" in chosen ? this.#respond(chosen) : this.answer(chosen);
     }
     const attempt = this.#attempt = new Attempt(chosen, this.request, this.#head, now);
     const site = this.#choice.route?.site;
@@ -220,13 +210,12 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
     const probe = this.#probe;
     const head = probe === undefined ? this.#head : { ...this.#head, path: probe.path };
     const request = workerRequest(this.#servedRequest, head, this.#client, this.#choice);
-    if (probe === undefined) return request;
-    return { method: "HEAD", path: request.path, headers: unconditional(request.headers) };
+    return probe === undefined ? request : probeRequest(request);
   }
 
   #send(attempt: Attempt): void {
     if (!attempt.send(this.#workerRequest(), this)) {
-      return this.#answer({ status: 400, reason: "The request cannot be forwarded" });
+      return this.answer({ status: 400, reason: "The request cannot be forwarded" });
     }
     this.#servedBy = attempt.upstream;
     if (this.#head.hasBody && attempt.upstream.peer === undefined) this.#sendBody(attempt);
@@ -234,7 +223,11 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
 
   #sendBody(attempt: Attempt): void {
     if (this.#client.hop) this.#writer.askMemberForBody();
-    attempt.beginBody(this.#choice.route?.options.maxBodyBytes, (upload) => this.#pace(upload));
+    attempt.beginBody(
+      this.#choice.route?.options.maxBodyBytes,
+      (upload) =>
+        this.#context.standbys.pace(this.#relay.waitingApp, upload, () => this.onWorkerDrained()),
+    );
     this.#passBody();
   }
 
@@ -247,7 +240,7 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
       const isTunnel = this.#writer.status === 101;
       if (isTunnel && this.request.tunnel?.isComplete) this.#writer.awaitTunnelEnd();
       const refusal = this.#attempt?.upload?.advance();
-      if (refusal !== undefined) this.#answer(refusal);
+      if (refusal !== undefined) this.answer(refusal);
       else if (isTunnel) this.#joinTunnel();
     }
     this.#countWaitingBody();
@@ -279,13 +272,13 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
   }
 
   evict(): void {
-    this.#answer({ status: 503, reason: "Too many uploads are waiting" });
+    this.answer({ status: 503, reason: "Too many uploads are waiting" });
   }
 
   truncate(): void {
     if (this.request.body.isComplete || this.#writer.isEnding) return;
     this.#isTruncated = true;
-    if (this.#startedAt > 0) this.#answer(MALFORMED_BODY);
+    if (this.#startedAt > 0) this.answer(MALFORMED_BODY);
   }
 
   // Receiving the response. Only the current attempt calls the methods of `ResponseListener`.
@@ -308,8 +301,7 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
     const attempt = this.#attempt as Attempt;
     const { upstream } = attempt;
     const { headers, status } = incoming;
-    // Only the worker's own member holds its response.
-    if (upstream.peer === undefined) attempt.hold = this.#holdFor(attempt, incoming);
+    this.#relay.hold(attempt, incoming);
     if (status === 101) return this.#openTunnel(attempt, incoming);
     if (upstream.peer && REFUSED_STREAM_HEADER in headers) return this.#refuse();
     const refusal = upstream.peer && refusalOf(incoming);
@@ -323,18 +315,22 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
     const asset = this.#probe?.asset ?? assets?.find(this.request.method, this.#head.path);
     if (asset !== undefined) return this.#serveAsset(attempt, asset, incoming);
     attempt.incoming = incoming;
-    if (this.#isDuplex || isEventStream(incoming)) this.#begin();
+    if (this.#isDuplex || isEventStream(incoming)) this.#relay.begin(attempt);
   }
 
   #openTunnel(attempt: Attempt, incoming: ResponseHead): void {
     this.#continue();
     attempt.incoming = incoming;
-    if (this.#begin()) this.#joinTunnel();
+    if (this.#relay.begin(attempt)) this.#joinTunnel();
   }
 
   onBody(bytes: Uint8Array): void {
-    if (this.#attempt?.hold?.keepsBody(bytes, this.#attempt.source)) return;
-    if (this.#begin()) this.#writer.write(bytes, this.#attempt?.source);
+    this.#relay.pass(this.#attempt, bytes);
+  }
+
+  onReleased(trailers: string[] | undefined): void {
+    if (trailers !== undefined) this.onEnd(trailers);
+    else if (this.#writer.status === 101) this.#joinTunnel();
   }
 
   onClientDrained(): void {
@@ -348,7 +344,7 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
     this.#writer.forgetSource();
     // While the end waits, the rest of an upload must not reach that connection either.
     if (attempt.hold?.keepsEnd(trailers)) return this.#discardRequest();
-    if (!this.#begin()) return;
+    if (!this.#relay.begin(attempt)) return;
     this.#abandon();
     this.#end(trailers.length > 0 ? responseTrailers(trailers) : undefined);
   }
@@ -366,7 +362,7 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
     const hasResponded = attempt.incoming !== undefined || isInvalidResponse;
     if (isReused && !hasResponded) upstream.distrust();
     if (isFinal || (wasSent && !isReused)) this.#logProblem(problem);
-    if (isFinal) return this.#answer({ status: 502, reason: "The worker failed" });
+    if (isFinal) return this.answer({ status: 502, reason: "The worker failed" });
     this.#abandon();
     // A reused connection may just have been closed as idle, so the worker is not excluded.
     if (isReused) upstream.closeIdle();
@@ -381,59 +377,20 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
   #refuse(): void {
     if (!this.#writer.canRefuse) {
       const headers = this.#client.hop ? [REFUSED_STREAM_HEADER, "refused"] : [];
-      return this.#answer({ status: 503, reason: "The worker refused the request", headers });
+      return this.answer({ status: 503, reason: "The worker refused the request", headers });
     }
     this.#abandon();
     this.#writer.refuse();
-  }
-
-  // Waiting for a standby. The attempt stays in flight, so the drain of its worker waits too.
-
-  /** The application, if this request's response must wait for its standby. */
-  get #waitingApp(): string | undefined {
-    const app = this.#choice.route?.owner;
-    const mustWait = !SAFE_METHODS.has(this.request.method) && this.#context.standbys.has(app);
-    return mustWait ? app : undefined;
-  }
-
-  /** Held responses wait for all that is written meanwhile, so a large upload waits for them. */
-  #pace(upload: Upload): void {
-    const held = this.#context.standbys.pending(this.#waitingApp);
-    upload.isYielding = held !== undefined;
-    held?.then(() => {
-      upload.isYielding = false;
-      this.onWorkerDrained();
-    });
-  }
-
-  #holdFor(attempt: Attempt, incoming: ResponseHead): ResponseHold | undefined {
-    const app = this.#waitingApp;
-    if (app === undefined) return undefined;
-    return new ResponseHold(
-      incoming,
-      () => this.#context.standbys.confirm(app),
-      (isConfirmed) => isConfirmed ? this.#release(attempt) : this.#answer(UNCONFIRMED),
-    );
-  }
-
-  #release({ hold, source }: Attempt): void {
-    if (!this.#begin()) return;
-    const bytes = hold?.takeBody(source);
-    if (bytes !== undefined) this.#writer.write(bytes, source);
-    if (hold?.trailers !== undefined) this.onEnd(hold.trailers);
-    else if (this.#writer.status === 101) this.#joinTunnel();
   }
 
   // Files in the place of a worker's response: a static site's, or an *asset*: a static file of
   // another release, which open pages still ask for during a deploy, and which the worker lacks.
 
   #serveAsset(attempt: Attempt, asset: Asset, { headers }: ResponseHead): void {
-    // Static file servers such as WhiteNoise add CORS headers only to the files that they have. So
-    // get them from a HEAD for a *sibling*: a file under the same prefix that the worker does have.
-    const lacksCors = this.request.headers["origin"] && !headers["access-control-allow-origin"];
-    const path = lacksCors && !this.#probe && this.#head.isRepeatable && asset.sibling();
-    if (path) {
-      this.#probe = { asset, path };
+    const mayProbe = this.#probe === undefined && this.#head.isRepeatable;
+    const probe = mayProbe && corsProbeFor(asset, this.request, headers);
+    if (probe) {
+      this.#probe = probe;
       this.#abandon();
       return this.#dispatch(performance.now());
     }
@@ -444,65 +401,27 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
 
   #serveSite(attempt: Attempt, site: StaticSite): void {
     const reply = site.respond(this.#servedRequest, this.#head.path);
-    if ("reason" in reply) return this.#answer(reply);
+    if ("reason" in reply) return this.answer(reply);
     const { status, headers, body } = reply;
     if (body !== undefined && !Buffer.isBuffer(body)) {
       return this.#streamFile(attempt, reply, "a file");
     }
-    this.#writeHead(status, undefined, headers);
+    this.#relay.writeHead(attempt, status, undefined, headers);
     if (body !== undefined) this.#writer.write(body, undefined);
     this.#end();
   }
 
-  #streamFile(attempt: Attempt, { status, headers, body = [] }: FileResponse, what: string): void {
-    attempt.incoming = {
-      status,
-      reason: undefined,
-      headers: headerMap(headers),
-      rawHeaders: headers,
-    };
-    attempt.source = streamFile(body, this, (error) => {
+  #streamFile(attempt: Attempt, reply: FileResponse, what: string): void {
+    attempt.serveFile(reply, this, (error) => {
       this.#logProblem(`Cannot read ${what} (${error.message})`);
-      this.#answer({ status: 502, reason: "The file cannot be read" });
+      this.answer({ status: 502, reason: "The file cannot be read" });
     });
   }
 
   // Writing the response.
 
-  /** Writes the response's head, unless that is done. Returns false if it waits or is invalid. */
-  #begin(): boolean {
-    if (this.#writer.status !== 0) return true;
-    if (this.#attempt?.hold?.keepsHead()) return false;
-    const incoming = this.#attempt?.incoming as ResponseHead;
-    try {
-      this.#writeHead(incoming.status, incoming.reason, responseHeaders(incoming));
-      return true;
-    } catch {
-      const cause = "a forbidden character in its head";
-      this.#answer({ status: 502, reason: INVALID_RESPONSE, isLogged: true, cause });
-      return false;
-    }
-  }
-
-  #writeHead(status: number, reason: string | undefined, headers: string[], closes = false): void {
-    this.#writer.writeHead(status, reason, headers, {
-      rules: this.#headerRules(),
-      admission: this.#choice.admission,
-      compression: this.#attempt && this.#choice.route?.compression,
-      closes: closes || this.#context.isStopping || !this.#port.isListening,
-    });
-  }
-
-  /** The site's `headers` rules. Only the member that makes a response applies them. */
-  #headerRules(): HeaderRules | undefined {
-    const { route } = this.#choice;
-    if (this.#attempt?.upstream.peer !== undefined) return undefined;
-    if (this.#attempt !== undefined) return route?.headers?.program;
-    return (route ?? this.#choice.inMaintenance)?.headers?.own;
-  }
-
   /** Responds in the proxy's own name. */
-  #answer(answer: OwnAnswer): void {
+  answer(answer: OwnAnswer): void {
     const { reason, cause } = answer;
     if (answer.isLogged) this.#logProblem(cause === undefined ? reason : `${reason} (${cause})`);
     this.#respond(wholeAnswer(answer));
@@ -514,7 +433,8 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
     if (this.#writer.status !== 0) return this.cut();
     this.#choice.countHere();
     const closes = status === 400 || status === 408 || status === 413;
-    this.#writeHead(status, undefined, [...headers, "Content-Length", `${body.length}`], closes);
+    const fields = [...headers, "Content-Length", `${body.length}`];
+    this.#relay.writeHead(undefined, status, undefined, fields, closes);
     this.#writer.writeOwn(body);
     this.#end();
   }
@@ -541,12 +461,14 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
     const stalledMs = this.#writer.sweep(now);
     if (stalledMs > limits.sendMs) return this.cut();
     if (this.#isAwaitingBody && now - this.#startedAt > limits.bodyMs) {
-      return this.#answer(SLOW_BODY);
+      return this.answer(SLOW_BODY);
     }
     if (this.#delaysHandover(now)) return this.cut();
     const attempt = this.#attempt;
     if (attempt === undefined || this.#writer.status === 101 || attempt.hold?.isWaiting) return;
-    if (attempt.incoming === undefined || this.#begin()) this.#sweepAttempt(attempt, now);
+    if (attempt.incoming === undefined || this.#relay.begin(attempt)) {
+      this.#sweepAttempt(attempt, now);
+    }
   }
 
   /** Enforces the timeout of the side whose turn it is: for the body or the response's head. */
@@ -556,12 +478,12 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
     if (side === "client") {
       // Some servers, such as uWSGI, ignore `Expect` and wait for the body.
       if (ms > limits.continueMs) this.#continue();
-      if (!this.#isDuplex && ms > limits.bodyMs) this.#answer(SLOW_BODY);
+      if (!this.#isDuplex && ms > limits.bodyMs) this.answer(SLOW_BODY);
     } else if (this.#writer.status === 0) {
       const timeoutMs = this.#choice.route?.options.responseTimeoutMs ?? RESPONSE_MS;
-      const hopMs = HOP_GRACE_MS + (this.#waitingApp === undefined ? 0 : STANDBY_WAIT_MS);
+      const hopMs = HOP_GRACE_MS + (this.#relay.waitingApp === undefined ? 0 : STANDBY_WAIT_MS);
       if (ms <= timeoutMs + (attempt.upstream.peer ? hopMs : 0)) return;
-      this.#answer({ status: 504, reason: "The worker did not respond in time", isLogged: true });
+      this.answer({ status: 504, reason: "The worker did not respond in time", isLogged: true });
     }
   }
 

@@ -26,6 +26,7 @@
  * | one request: its steps, retries and timeouts    | `exchange.ts`            |
  * | one try at one worker                           | `attempt.ts`             |
  * | the head that this worker gets                  | `worker_request.ts`      |
+ * | when its response passes, and with which rules  | `response_relay.ts`      |
  * | the response, at the client's pace              | `response_writer.ts`     |
  * | a response that waits for a standby             | `response_hold.ts`       |
  * | asking the node about that standby              | `standby_waits.ts`       |

@@ -30,6 +30,19 @@ export class StandbyWaits {
   }
 
   /**
+   * Held responses wait for all that is written meanwhile, so a large upload yields to the oldest
+   * of them. `resume` is called when that has been settled.
+   */
+  pace(app: string | undefined, upload: { isYielding: boolean }, resume: () => void): void {
+    const held = this.#sent.values().find((wait) => wait.app === app);
+    upload.isYielding = held !== undefined;
+    held?.promise.then(() => {
+      upload.isYielding = false;
+      resume();
+    });
+  }
+
+  /**
    * Resolves with whether a client may get what a worker has sent so far. The calls of one turn of
    * the event loop share a query, and get the same promise.
    */
@@ -41,11 +54,6 @@ export class StandbyWaits {
       this.#unsent.set(app, wait);
     }
     return wait.promise;
-  }
-
-  /** The oldest query about an application that the node has not answered yet. */
-  pending(app: string | undefined): Promise<boolean> | undefined {
-    return this.#sent.values().find((wait) => wait.app === app)?.promise;
   }
 
   settle(id: number, isConfirmed: boolean): void {
