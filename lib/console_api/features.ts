@@ -1,20 +1,9 @@
 /** Finds out which features a cluster uses, so that the console can fold away the others. */
-import { isCronName, type Json } from "../base/core/mod.ts";
-import {
-  GROUP_LOCK_PREFIX,
-  type MemberView,
-  type MetricSample,
-  readMemberMetrics,
-  readMembersView,
-} from "../base/wire/mod.ts";
-import {
-  type AppList,
-  APPS_SERVICE,
-  DEPLOYS_TAG,
-  isPostgresRelease,
-} from "../hosting/apps/protocol/mod.ts";
-import { askEach, clusterLocks, type SurveyAccess } from "../messaging/client/surveys/mod.ts";
-import type { ChannelsReport } from "../monitoring/health/mod.ts";
+import { type Clock, isCronName } from "../base/core/mod.ts";
+import { GROUP_LOCK_PREFIX, type MetricSample } from "../base/wire/mod.ts";
+import { isPostgresRelease } from "../hosting/apps/protocol/mod.ts";
+import { clusterLocks, type SurveyAccess } from "../messaging/client/surveys/mod.ts";
+import { type Snapshot, takeSnapshot } from "../monitoring/health/mod.ts";
 
 /** Sorts after the keys of Muster itself, which begin with `$`. */
 const AFTER_SYSTEM_KEYS = "$~";
@@ -23,33 +12,25 @@ const AFTER_SYSTEM_KEYS = "$~";
  * The features that are known to be in use, sorted. What Muster creates for its own work does not
  * count, and neither does a report that is missing or that the caller may not read.
  */
-export async function featuresInUse(access: SurveyAccess): Promise<string[]> {
-  const { members } = readMembersView(await access.ask({ type: "members" }));
-  const hasDeploys = members.some(({ tags }) => DEPLOYS_TAG in tags);
-  const found = await Promise.allSettled([
-    hasDeploys ? fromApps(access) : [],
-    members.some(({ services }) => services.length > 0) ? ["services"] : [],
-    fromMetrics(access, members.filter(({ state }) => state === "alive")),
-    fromChannels(access),
-    fromKeys(access),
-    fromLocks(access),
+export async function featuresInUse(access: SurveyAccess, clock: Clock): Promise<string[]> {
+  const [snapshot, hasKeys, hasLocks] = await Promise.all([
+    takeSnapshot(access, clock),
+    usesKeys(access).catch(() => false),
+    usesLocks(access).catch(() => false),
   ]);
-  const used = found.flatMap((each) => each.status === "fulfilled" ? each.value : []);
-  return [...new Set(used)].sort();
+  const used = [...featuresIn(snapshot), hasKeys && "keys", hasLocks && "locks"];
+  return [...new Set(used.filter((feature) => feature !== false))].sort();
 }
 
-async function fromApps(access: SurveyAccess): Promise<string[]> {
-  const { apps } = await call<AppList>(access, APPS_SERVICE, { op: "list" });
-  if (apps.some(({ releases }) => releases.some(isPostgresRelease))) return ["apps", "databases"];
-  return apps.length > 0 ? ["apps"] : [];
-}
-
-async function fromMetrics(access: SurveyAccess, alive: readonly MemberView[]): Promise<string[]> {
-  const { answers } = await askEach(access, alive, async ({ id: node }, timeoutMs) => {
-    const request = { service: "muster.metrics", node, body: { usage: false }, timeoutMs };
-    return readMemberMetrics(await access.client.call(request)).samples;
-  });
-  return answers.flatMap(({ answer }) => answer).flatMap((sample) => featureOf(sample) || []);
+function featuresIn({ view, members, apps, channels }: Snapshot): (string | false)[] {
+  const deployed = apps.value?.apps ?? [];
+  return [
+    deployed.length > 0 && "apps",
+    deployed.some(({ releases }) => releases.some(isPostgresRelease)) && "databases",
+    view.members.some(({ services }) => services.length > 0) && "services",
+    Boolean(channels.value?.channels.length) && "alerts",
+    ...members.flatMap(({ samples }) => [...samples.values()].flat()).map(featureOf),
+  ];
 }
 
 function featureOf({ name, value, labels }: MetricSample): string | false {
@@ -74,26 +55,13 @@ function featureOf({ name, value, labels }: MetricSample): string | false {
   }
 }
 
-async function fromChannels(access: SurveyAccess): Promise<string[]> {
-  const { channels } = await call<ChannelsReport>(access, "muster.alerts-report", {});
-  return channels.length > 0 ? ["alerts"] : [];
+async function usesKeys({ client, timeoutMs }: SurveyAccess): Promise<boolean> {
+  const body = { op: "list", prefix: "", after: AFTER_SYSTEM_KEYS, limit: 1, stale: true };
+  const reply = await client.call({ service: "muster.kv", body, timeoutMs });
+  return (reply as { result: { entries: unknown[] } }).result.entries.length > 0;
 }
 
-async function fromKeys(access: SurveyAccess): Promise<string[]> {
-  const request = { op: "list", prefix: "", after: AFTER_SYSTEM_KEYS, limit: 1, stale: true };
-  const { result } = await call<{ result: { entries: unknown[] } }>(access, "muster.kv", request);
-  return result.entries.length > 0 ? ["keys"] : [];
-}
-
-async function fromLocks(access: SurveyAccess): Promise<string[]> {
+async function usesLocks(access: SurveyAccess): Promise<boolean> {
   const { locks } = await clusterLocks(access);
-  return locks.some(({ name }) => !name.startsWith(GROUP_LOCK_PREFIX)) ? ["locks"] : [];
-}
-
-async function call<Reply>(
-  { client, timeoutMs }: SurveyAccess,
-  service: string,
-  body: Json,
-): Promise<Reply> {
-  return await client.call({ service, body, timeoutMs }) as Reply;
+  return locks.some(({ name }) => !name.startsWith(GROUP_LOCK_PREFIX));
 }

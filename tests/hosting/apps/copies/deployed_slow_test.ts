@@ -162,7 +162,7 @@ Deno.test("a replicated volume stays usable through failovers, deploys and recov
 
     await test.step("a deploy restarts the unready copy first, and the primary last", async () => {
       write("unready", "3");
-      await untilStatus(/primary on bob[^]*copy 3 on cat is not ready/);
+      await untilStatus(/copy 3 on cat is not ready[^]*primary on bob/);
       assertMatch(await untilGreeting("ada", port + 3), /^copy3_/);
       await retried(async () => {
         await muster("transfer ada");
@@ -249,7 +249,7 @@ Deno.test("a replicated volume stays usable through failovers, deploys and recov
       const before = await untilGreeting("ada", port + 3);
       assertMatch(await muster("volume delete db/data --node cat", 1), /is in use/);
       Deno.removeSync(`${folder}/cat/volumes/db`, { recursive: true });
-      await untilStatus(/primary on bob[^]*copy 3 on cat is stopped: .* is missing/);
+      await untilStatus(/copy 3 on cat is stopped: .* is missing[^]*primary on bob/);
       await muster("volume move db/data cat --from cat");
       const after = await untilGreeting("cat", port + 3);
       assertMatch(after, /^copy3_/);
