@@ -154,7 +154,11 @@ while True:
  */
 export async function upgrade(lab: DatabaseLab): Promise<void> {
   await lab.upgradeNodes();
-  const { primary } = await lab.settled();
+  const { primary, asynchronous } = await lab.settled();
+  assertMatch(
+    await lab.run(`muster postgres switchover db ${asynchronous.name}`, 1),
+    /run muster postgres update/,
+  );
   assertMatch(
     await lab.run("muster postgres link db other", 4),
     /first run muster postgres update/,
