@@ -46,7 +46,11 @@ function tableOf(fields: readonly ListedField[], prefix: RegExp): string {
   const hasFlags = fields.some(({ field }) => field.flag !== undefined);
   const rows = fields.map(({ path, field }) => [
     `\`${path.replace(prefix, "")}\``,
-    `${field.isApplicationOnly ? "**Applications.** " : ""}${field.description}`,
+    [
+      field.isApplicationOnly && "**Applications.**",
+      field.isInPlace && "**In place.**",
+      field.description,
+    ].filter(Boolean).join(" "),
     field.expected.replace(/\[".*"\]|\{.*\}|"[^"]*"|(?<= )_(?=,)/g, "`$&`"),
     field.alternative
       ? `required without \`${field.alternative}\``

@@ -26,6 +26,8 @@ export interface ReleaseContents extends ReleaseImages {
   readonly application: Application;
   /** The hash of the manifest. The manifest itself stays out of the log. */
   readonly files: ReleaseFiles;
+  /** Set if it shares an earlier release's directory: the number in that directory's name. */
+  readonly base?: number;
   /** Set once a build's outputs are among the files. */
   readonly built?: {
     /** The id of the files without them. */
@@ -336,6 +338,18 @@ export interface AppRecord {
   readonly placements?: Readonly<Record<number, Placement>>;
   /** Set once it has had a standby, a second copy or a second replica. Only views depend on it. */
   readonly wasRedundant?: true;
+}
+
+/** The number in the name of a release's directory: see `restarts.ts`. */
+export function baseOf({ base, number }: Pick<ReleaseContents, "base" | "number">): number {
+  return base ?? number;
+}
+
+/** What a member keeps of a release: the indexes under its number, and the directory of its base. */
+export function partsOf(
+  { number, base, files }: ReleaseContents,
+): Pick<ReleaseContents, "number" | "files">[] {
+  return [{ number, files }, ...base === undefined ? [] : [{ number: base, files }]];
 }
 
 /** The rollout in progress, if any. */

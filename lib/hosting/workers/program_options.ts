@@ -1,4 +1,4 @@
-import type { Isolation, Millis, StopSignal } from "../../base/core/mod.ts";
+import type { Isolation, Json, Millis, StopSignal } from "../../base/core/mod.ts";
 import type { SupervisionOptions, WorkerProtocol } from "./supervision/mod.ts";
 import type { AwaitedStandby, Certify, HttpOptions, StaticPlan } from "../web/mod.ts";
 import type { ProgramView } from "../../base/wire/mod.ts";
@@ -145,6 +145,8 @@ export interface ProgramPlan {
   readonly name: string;
   /** The deployed application that owns it; absent for a local program. */
   readonly app?: { readonly name: string; readonly release: number };
+  /** All that a deployed program's processes can see. While it stays the same, they keep running. */
+  readonly identity?: Json;
   /** The executable and its arguments. */
   readonly command: readonly string[];
   /** The services that it offers. */
@@ -258,6 +260,8 @@ export interface SwitchOptions {
    * a trial, those that fail are restarted until they work. Default: true.
    */
   readonly trial?: boolean;
+  /** Whether the programs have run before, so that in a trial they need only to start. */
+  readonly isProven?: boolean;
   /** All web programs of the application's release. */
   readonly sites?: readonly Site[];
   /** Whether a program that is left out only waits, and so keeps its operator's last order. */

@@ -79,7 +79,7 @@ export interface Isolation {
    */
   readonly hasImageUsers?: boolean | undefined;
   /** The name of its {@linkcode ProcessFence}. It does not start unless that has a lease. */
-  readonly fence?: string;
+  readonly fence?: string | undefined;
 }
 
 /**
@@ -458,6 +458,8 @@ export interface Processes {
   isolate?(data: string, options: IsolationOptions): Promise<readonly string[]>;
   /** Enables `Isolation.fence` for a name, until the result is disposed of. */
   openFence?(name: string, lease: ProgramLease): ProcessFence;
+  /** Changes `Isolation.fence` of a running sandbox. Rejects unless the new one has a lease. */
+  setFence?(pid: number, name: string | undefined): Promise<void>;
   /** An application's processes, whether or not it has a fence. */
   writersOf?(app: string): VolumeWriters;
   /** For how long such processes have been paused so far. Only its growth has a meaning. */

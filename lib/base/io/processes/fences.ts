@@ -17,8 +17,10 @@ const LEASE_NOTICE_MS: Millis = 2_000;
 
 /** A sandbox that may still have processes. */
 interface FencedSandbox {
-  readonly fence: string;
+  fence: string | undefined;
   readonly guard: Guard;
+  /** Its policy without a fence. */
+  readonly policy: StopPolicy;
 }
 
 /** The open fences of a node, and the writers of each application, with or without a fence. */
@@ -49,6 +51,28 @@ export class Fences {
     const fence = this.#open.get(name);
     if (fence !== undefined && fence.leftMs > 0) return fence;
     throw new Error("this member has no lease on its volumes");
+  }
+
+  /** Adds a sandbox that has been spawned. One without a fence may be moved into one later. */
+  add(leader: number, sandbox: FencedSandbox): void {
+    this.#sandboxes.set(leader, sandbox);
+  }
+
+  /** See `Processes.setFence`. */
+  async move(leader: number, name: string | undefined): Promise<void> {
+    const sandbox = this.#sandboxes.get(leader);
+    if (sandbox === undefined) return;
+    const { guard, policy } = sandbox;
+    const changed = guard.setLease(name === undefined ? policy : this.leased(name).limit(policy));
+    sandbox.fence = name;
+    await changed;
+  }
+
+  /** Forgets a killed sandbox. In a fence, that waits until its process 1, the last, has ended. */
+  remove(leader: number): Promise<void> | undefined {
+    const forget = () => void this.#sandboxes.delete(leader);
+    const signals = this.#sandboxes.get(leader)?.fence === undefined ? undefined : groupSignals();
+    return signals ? groupExit(signals, leader, () => Infinity).then(forget) : forget();
   }
 }
 
@@ -101,18 +125,6 @@ export class Fence implements ProcessFence {
     };
     const isWorker = policy.lease === undefined && !policy.mark && policy.stopTimeoutMs > 0;
     return { ...policy, lease, ...isWorker && { noticeMs: LEASE_NOTICE_MS } };
-  }
-
-  /** Adds a sandbox that has been spawned. */
-  add(leader: number, guard: Guard): void {
-    this.#sandboxes.set(leader, { fence: this.#name, guard });
-  }
-
-  /** Forgets a killed sandbox once its process 1, which is the last to exit, has ended. */
-  async remove(leader: number): Promise<void> {
-    const signals = groupSignals();
-    if (signals !== undefined) await groupExit(signals, leader, () => Infinity);
-    this.#sandboxes.delete(leader);
   }
 
   pause(limitMs: Millis): Promise<ProcessPause> {

@@ -119,15 +119,16 @@ export interface StopPolicy {
  * that input, so it ends however we die.
  */
 export class Guard {
-  readonly #lease: StopPolicy["lease"];
+  #lease: StopPolicy["lease"];
   readonly #stopper: Shell;
-  readonly #watchdog: Shell | undefined;
+  #watchdog: Shell | undefined;
+  readonly #startWatchdog: (policy: StopPolicy) => Shell | undefined;
   readonly #isProcessOne: boolean;
   #target: number | undefined;
 
   /** Throws if `sh` cannot be started. */
   constructor(policy: StopPolicy) {
-    const { delayMs = 0, signal, stopTimeoutMs, mark = {}, lease, noticeMs = 0 } = policy;
+    const { delayMs = 0, signal, stopTimeoutMs, mark = {}, lease } = policy;
     const { isProcessOne = false, pool = [] } = policy;
     this.#lease = lease;
     this.#isProcessOne = isProcessOne;
@@ -138,9 +139,11 @@ in_pool() { ${shellLine(pool)} "$@"; }\n`;
     const tenths = [delayMs, stopTimeoutMs].map((ms) => Math.ceil(ms / 100));
     const name = signal.slice("SIG".length);
     this.#stopper = new Shell(settings + STOPPER, marked, name, ...tenths);
+    this.#startWatchdog = ({ lease, noticeMs = 0 }) =>
+      lease &&
+      new Shell(settings + WATCHDOG, marked, inSeconds(lease.leftMs), name, inSeconds(noticeMs));
     try {
-      this.#watchdog = lease &&
-        new Shell(settings + WATCHDOG, marked, inSeconds(lease.leftMs), name, inSeconds(noticeMs));
+      this.#watchdog = this.#startWatchdog(policy);
     } catch (error) {
       void this.stop();
       throw error;
@@ -183,6 +186,15 @@ in_pool() { ${shellLine(pool)} "$@"; }\n`;
       ? `${leadsSession} && echo ${nice} | in_pool tee /proc/$pid/autogroup`
       : `echo ${nice} >/proc/${pid}/autogroup`;
     return this.#stopper.tell(`[ "$niced" ] || { ${set} && niced=1; }`);
+  }
+
+  /** Replaces the lease and the notice of a program without a `mark`. Throws like the constructor. */
+  setLease(policy: StopPolicy): Promise<void> {
+    const former = this.#watchdog;
+    this.#watchdog = this.#startWatchdog(policy);
+    this.#lease = policy.lease;
+    // A line without a target leaves the former watchdog nothing to kill.
+    return this.renew().then(() => former?.tell("1")).then(() => former?.end());
   }
 
   /** Reads the lease again. */

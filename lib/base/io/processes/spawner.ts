@@ -1,7 +1,7 @@
 import { type Millis, type ProgramStart, type TerminalWindow, writerOf } from "../../core/mod.ts";
 import { DefaultSignals } from "./default_signals.ts";
 import { environmentOf } from "./environment.ts";
-import { type Fence, Fences } from "./fences.ts";
+import { Fences } from "./fences.ts";
 import { Gate } from "./gate.ts";
 import { KILL_WAIT_MS } from "./group_exit.ts";
 import type { GroupRecord } from "./group_record.ts";
@@ -67,13 +67,13 @@ export class Spawner {
     launchOf = (marked: ProgramStart) => this.#launchOf(marked, window),
   ): Spawned {
     const { priority = "program" } = start;
-    let fence: Fence | undefined;
+    const { fence } = start.isolation ?? {};
+    const unfenced = policy;
     let guard: Guard | undefined;
     let launch: Launch | undefined;
     let child: Deno.ChildProcess;
     try {
-      if (start.isolation?.fence !== undefined) fence = this.fences.leased(start.isolation.fence);
-      policy = fence?.limit(policy) ?? policy;
+      if (fence !== undefined) policy = this.fences.leased(fence).limit(policy);
       if (policy.lease?.leftMs === 0) throw new Error("its lease has ended");
       launch = launchOf({ ...start, env: { ...start.env, ...policy.mark } });
       policy = { isProcessOne: launch.isProcessOne, pool: launch.pool, ...policy };
@@ -93,7 +93,7 @@ export class Spawner {
     if (start.isolation !== undefined) this.sandbox?.maintain(child);
     if (guard !== undefined) {
       this.#priorities?.lowerSession(child, guard, priority);
-      fence?.add(child.pid, guard);
+      if (start.isolation) this.fences.add(child.pid, { fence, guard, policy: unfenced });
     }
     // Only in a sandbox can a command with a terminal be paused: see `behindShell`.
     const app = window && start.isolation === undefined ? undefined : writerOf(start);
@@ -103,7 +103,7 @@ export class Spawner {
     const forget = async () => {
       const released = launch.release?.();
       const removed = start.isProbe ? undefined : this.record?.remove(child.pid);
-      const emptied = fence?.remove(child.pid);
+      const emptied = this.fences.remove(child.pid);
       void Promise.all([input, emptied]).then(() => writers?.remove(child.pid));
       await Promise.all([
         released,

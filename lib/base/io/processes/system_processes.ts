@@ -85,6 +85,11 @@ export class SystemProcesses implements Processes {
     return this.#spawner.fences.open(name, lease);
   }
 
+  /** See `Processes.setFence`. */
+  setFence(pid: number, name: string | undefined): Promise<void> {
+    return this.#spawner.fences.move(pid, name);
+  }
+
   /** See `Processes.writersOf`. */
   writersOf(app: string): VolumeWriters {
     return this.#spawner.fences.writersOf(app);

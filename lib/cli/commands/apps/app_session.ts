@@ -26,7 +26,14 @@ import { keptOverrides } from "../../programs/overrides.ts";
 import { exitCodeOfSignal } from "../../process/mod.ts";
 import { jsonLine, sanitize } from "../../terminal/mod.ts";
 import { AppClient } from "./app_client.ts";
-import { briefLines, changeLines, isOver, liveLine, unfinishedLines } from "./app_text.ts";
+import {
+  briefLines,
+  changeLines,
+  isOver,
+  liveLine,
+  unfinishedLines,
+  unguardedError,
+} from "./app_text.ts";
 
 /** A request that starts a rollout. */
 type Start = AppRequest<"deploy" | "rollback" | "undeploy">;
@@ -127,6 +134,7 @@ export class AppSession extends AppClient {
     this.#rollout = "unknown";
     const first = await this.#start({ ...request, ...this.#user, ...this.fence, requestId });
     const view = await this.#follow(request.op, first);
+    if (view.unguarded) throw unguardedError(view.unguarded);
     if (view.step === "done") {
       // A deploy's plan has them already.
       if (request.op === "rollback") {

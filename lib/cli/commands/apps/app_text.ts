@@ -1,4 +1,4 @@
-import { legibleLine } from "../../../base/core/mod.ts";
+import { ClusterError, legibleLine } from "../../../base/core/mod.ts";
 import {
   type AppView,
   type Author,
@@ -66,7 +66,7 @@ export function changeLines(before: RolloutView | undefined, view: RolloutView):
   const startsReverting = view.step === "revert" && before?.step !== "revert";
   // A failure comes before what it causes.
   return [
-    ...before === undefined ? [title] : [],
+    ...before === undefined ? [title, ...keptLines(view.kept)] : [],
     ...hookLines(view).slice(before === undefined ? 0 : hookLines(before).length),
     ...linesOf(true),
     ...startsReverting ? ["The rollout has failed; reverting"] : [],
@@ -78,6 +78,22 @@ export function changeLines(before: RolloutView | undefined, view: RolloutView):
 export function briefLines(before: RolloutView | undefined, view: RolloutView): string[] {
   if (before === undefined) return [`The ${titleOf(view)} has started`, ...hookLines(view)];
   return hookLines(view).slice(hookLines(before).length);
+}
+
+/** Names the programs that a rollout does not restart. */
+export function keptLines(kept: readonly string[] = []): string[] {
+  return kept.length === 0 ? [] : [`  Not restarted: ${kept.join(", ")}`];
+}
+
+/** The error of a release that is live, although these members may lack its access rules. */
+export function unguardedError(members: readonly string[]): ClusterError {
+  const reason = `The new access rule does not hold on ${members.join(", ")}, which may still ` +
+    "serve the old release. A member catches up once it reaches the master: bring it back, or " +
+    "turn it off and run muster remove";
+  return new ClusterError("UNAVAILABLE", reason, {
+    retryable: false,
+    details: { members: [...members] },
+  });
 }
 
 function hookLines({ hooks = [] }: RolloutView): string[] {

@@ -29,7 +29,7 @@ import { UsageError } from "../../exit_code.ts";
 import { DRY_RUN_FILES, LEFT_OUT_NAMES, UPLOAD_TRIES } from "./limits.ts";
 import { formatBytes } from "../../terminal/mod.ts";
 import { AppSession } from "./app_session.ts";
-import { changesLines, counted } from "./app_text.ts";
+import { changesLines, counted, keptLines, unguardedError } from "./app_text.ts";
 import {
   environmentIn,
   environmentNotes,
@@ -64,7 +64,9 @@ export interface DeployOptions {
 /** A release that the master has planned, with all that its upload needs. */
 export interface PlannedRelease {
   /** What the `plan` and `deploy` requests have in common. */
-  readonly request: { readonly application: JsonObject } & DeployOptions["choices"];
+  readonly request:
+    & { readonly application: JsonObject; readonly restartsAll?: true }
+    & DeployOptions["choices"];
   /** The master's answer. */
   readonly plan: DeployPlan;
   /** The files, including the image's layers. */
@@ -132,10 +134,15 @@ export async function deployRelease(
     // Plan again, now that `services.json` can be checked against the image's settings.
     plan = await session.ask({ op: "plan", ...request, ...prepared.fields });
   }
+  if (plan.kept !== undefined && isForced) request = { ...request, restartsAll: true };
+  if (plan.kept !== undefined && isDryRun) {
+    plan = await session.ask({ op: "plan", ...request, ...prepared?.fields, files: packed.files });
+  }
   const release = { request, plan: { ...plan, after }, packed, prepared };
   const notes = reportPlan(session, local, plan, packed);
   if (isUpToDate(release) && !isForced) {
     session.facts["unchanged"] = true;
+    if (plan.unguarded && !isDryRun) throw unguardedError(plan.unguarded);
     session.say(`Release ${plan.live?.number} is up to date; --force deploys it again`);
     await session.sayOverrides(plan.app);
     await checkPorts(session, local, plan);
@@ -337,6 +344,7 @@ async function describe(
     ...live === undefined ? ["No member has the live release's files to compare with"] : [],
     ...changesLines("Files", files, DRY_RUN_FILES),
     ...changesLines("Programs", plan.programs),
+    ...keptLines(plan.kept),
     ...changesLines("Queues", plan.queues),
     ...plan.queues.removed.length > 0 ? ["  A removed queue is kept, with its jobs"] : [],
     ...changesLines("Schedules", plan.schedules),

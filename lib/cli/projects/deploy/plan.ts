@@ -360,25 +360,27 @@ async function planApp(
   const prepared = images.imagesOf(app);
   const needsHome = defaultVolumesOf(application).length > 0 && !before?.volumes.length;
   const volumeOn = needsHome ? args.text("volume-on") : undefined;
-  const request = { ...requestFor(deployment, application), ...volumeOn && { volumeOn } };
+  const local = await steps.LocalFiles.of(application, project.directory, context);
+  const packed = prepared.addTo(await local.pack(session.signal));
+  const knowsRestarts = (view.clusterVersion ?? 0) >= 9;
+  const request = {
+    ...requestFor(deployment, application),
+    ...volumeOn && { volumeOn },
+    ...knowsRestarts && args.isOn("force") && { restartsAll: true as const },
+  };
   const plan = await session.ask({
     op: "plan",
     ...request,
     ...assumptionsOf(app),
     ...prepared.fields,
+    ...knowsRestarts && { files: packed.files, changedSecrets: [...app.changedSecrets] },
   });
   // The hazards were checked against `before`, so that release must still be live. From here on,
   // the master detects a concurrent deploy itself, by the rollout number in `plan.after`.
   if (plan.live?.number !== before?.live?.release) {
     throw new ClusterError("ROLLOUT_CONFLICT", `${app.name} has changed meanwhile: deploy again`);
   }
-  const local = await steps.LocalFiles.of(application, project.directory, context);
-  const release = {
-    request,
-    plan,
-    packed: prepared.addTo(await local.pack(session.signal)),
-    prepared,
-  };
+  const release = { request, plan, packed, prepared };
   const changes = differences(release, before, app.changedSecrets);
   if (changes.length === 0) changes.push(...reasonToRepeat(deployment, local, release));
   const byService = new Map(app.services.map((service) => [service, images.imageOf(service)]));

@@ -1,5 +1,10 @@
 /** A project's plan, as data for `--json` and as text. */
-import { imageFor, programsOf } from "../../../hosting/apps/config/mod.ts";
+import {
+  type AppProgram,
+  imageFor,
+  isSupervised,
+  programsOf,
+} from "../../../hosting/apps/config/mod.ts";
 import { type ProjectApp, type Remark, remarkText } from "../../../hosting/apps/protocol/mod.ts";
 import { formatTable, sanitize } from "../../terminal/mod.ts";
 import {
@@ -263,13 +268,23 @@ function notesOn(app: PlannedApp): Remark[] {
 }
 
 function stopsFirst(app: PlannedApp): boolean {
-  return programsOf(applicationOf(app)).some(({ plan }) => plan.replace !== undefined);
+  return restartedPrograms(app).some(({ plan }) => plan.replace !== undefined);
+}
+
+function restartedPrograms(app: PlannedApp): AppProgram[] {
+  const { kept = [] } = app.release.plan;
+  return programsOf(applicationOf(app)).filter(({ plan }) => !kept.includes(plan.name));
 }
 
 function pauseFacts(app: PlannedApp): string[] {
-  return stopsFirst(app)
-    ? ["A deploy pauses it, since the old release stops before the new one starts"]
-    : [];
+  const { kept = [] } = app.release.plan;
+  const names = restartedPrograms(app).some(isSupervised) ? kept.join(", ") : undefined;
+  return [
+    ...kept.length === 0 ? [] : [names ? `Not restarted: ${names}` : "Changed without a restart"],
+    ...stopsFirst(app)
+      ? ["A deploy pauses it, since the old release stops before the new one starts"]
+      : [],
+  ];
 }
 
 function keptImageFacts(app: PlannedApp): string[] {

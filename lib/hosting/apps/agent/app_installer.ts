@@ -21,7 +21,7 @@ import {
 import { DEPLOY_RETRY_MS, HOOK_MS, KEPT_INSTALLS, TRANSIENT_MS } from "../limits.ts";
 import { isEligible } from "../placement/mod.ts";
 import { type Arrival, notIsolated } from "../protocol/mod.ts";
-import type { ReleaseContents } from "../records.ts";
+import { baseOf, type ReleaseContents } from "../records.ts";
 import { type Built, type Deployment, type OnceRun, onceRuns } from "../rollout/mod.ts";
 import { hookSecrets } from "../secret_scope.ts";
 import { syncFiles } from "../volumes/mod.ts";
@@ -120,7 +120,7 @@ export class AppInstaller {
     signal: AbortSignal,
     options: InstallOptions,
   ): Promise<string> {
-    const { release, release: { number, files } } = deployment;
+    const { release, release: { files } } = deployment;
     const state = this.#state;
     // Fail early if a private (`tcp`) port that the release needs is taken. That does not matter on
     // a spare member, which runs nothing because the application's volumes are elsewhere.
@@ -140,7 +140,9 @@ export class AppInstaller {
     });
     await this.#indexSites(release);
     await this.#dependencies.volumes.link(release.application, directory, true);
-    state.installed = [...state.installed, { number, files }].slice(-KEPT_INSTALLS);
+    state.installed = [...state.installed, { number: baseOf(release), files }].slice(
+      -KEPT_INSTALLS,
+    );
     await this.#dependencies.save();
     await this.#indexAssets(release);
     return directory;
@@ -155,11 +157,9 @@ export class AppInstaller {
     signal: AbortSignal,
     source?: NodeId,
   ): Promise<string> {
-    const { store } = this.#dependencies;
     await this.#unpack(release, signal, source);
-    const directory = await store.materialize(this.#stored(release), { isFresh: false });
-    // Release numbers are reused after the cluster is restored from a backup, so a release with the
-    // same number and files may now declare other static sites.
+    const directory = await this.directoryOf(release);
+    // The release that installed the directory may have had other static sites.
     await this.#indexSites(release).catch(() => {});
     await this.#indexAssets(release).catch(() => {});
     return directory;
@@ -195,7 +195,13 @@ export class AppInstaller {
       const line = { app: this.#name, release: release.number, source: "install", text };
       this.#dependencies.log({ ...line, level: "warning" });
     }
-    return await this.#dependencies.store.materialize(this.#stored(release), { isFresh: true });
+    return await this.directoryOf(release, { isFresh: true });
+  }
+
+  /** See `ReleaseStore.materialize`. */
+  directoryOf(release: ReleaseContents, options?: { readonly isFresh: true }): Promise<string> {
+    const stored = this.#stored({ number: baseOf(release), files: release.files });
+    return this.#dependencies.store.materialize(stored, options);
   }
 
   /**
@@ -246,8 +252,7 @@ export class AppInstaller {
     { source, output = [], shouldBuild }: InstallOptions & { readonly shouldBuild: boolean },
   ): Promise<string> {
     const { release } = deployment;
-    const materialize = () =>
-      this.#dependencies.store.materialize(this.#stored(release), { isFresh: true });
+    const materialize = () => this.directoryOf(release, { isFresh: true });
     await this.copy(release, signal, source);
     const directory = await materialize().catch(async (error) => {
       // A stored file was corrupt, and has been deleted.
@@ -271,7 +276,8 @@ export class AppInstaller {
     const { running, installed } = this.#state;
     const directories = [running?.release ?? next, next]
       .flatMap(({ application }) => assetDirectories(application));
-    const others = installed.filter(({ files, number }) =>
+    const sharing = running?.release.base === undefined ? [] : [running.release];
+    const others = [...installed, ...sharing].filter(({ files, number }) =>
       number !== next.number || files.id !== next.files.id
     );
     const releases = [...others, next].map((each) => this.#stored(each));
@@ -289,9 +295,9 @@ export class AppInstaller {
   }
 
   /** Compares the files too, because release numbers are reused after a restore from a backup. */
-  #isInstalled({ number, files }: ReleaseContents): boolean {
-    return this.#state.installed.some((each) =>
-      each.number === number && each.files.id === files.id
+  #isInstalled(release: ReleaseContents): boolean {
+    return this.#state.installed.some(({ number, files }) =>
+      number === baseOf(release) && files.id === release.files.id
     );
   }
 

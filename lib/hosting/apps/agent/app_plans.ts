@@ -30,6 +30,7 @@ import {
 import { namedPaths, staticIndexOf } from "../files/mod.ts";
 import { DEPLOY_RETRY_MS } from "../limits.ts";
 import { type AppRecord, holdersOf, type ReleaseContents } from "../records.ts";
+import { programIdentity } from "../restarts.ts";
 import type { Deployment } from "../rollout/mod.ts";
 import { hookSecrets, programSecrets } from "../secret_scope.ts";
 import { pathOf } from "../volumes/mod.ts";
@@ -288,6 +289,7 @@ export class AppPlans {
           },
         },
       app: { name: this.#name, release: release.number },
+      identity: programIdentity(deployment, program),
       cwd: cwd === undefined ? directory : cwd.startsWith("/") ? cwd : `${directory}/${cwd}`,
       env: this.#variables(release, plan.env),
       ...Object.keys(versions).length > 0 && { secrets: { versions, fetch } },

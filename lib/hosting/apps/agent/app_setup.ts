@@ -26,10 +26,7 @@ import type { AgentDependencies } from "./dependencies.ts";
 export class AppSetup {
   readonly #dependencies: AgentDependencies;
   readonly #images: AppImages;
-  /**
-   * The last release that started on a new volume. This stays set after the setup, because taking
-   * the longer timeout away would change the programs' options, and so restart their workers.
-   */
+  /** The last release that started on a new volume. */
   #setupReleaseId: string | undefined;
   /** That release's TCP servers, such as databases, that have not been ready yet. */
   #unreadyPrograms = new Set<string>();

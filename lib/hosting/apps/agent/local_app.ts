@@ -4,6 +4,7 @@ import { type AppProgram, isSupervised } from "../config/mod.ts";
 import { OUTPUT_LINE_CHARACTERS } from "../limits.ts";
 import { entryOf, type ProgramReport } from "../placement/mod.ts";
 import type { ReleaseContents, VolumeRecords } from "../records.ts";
+import { keptPrograms } from "../restarts.ts";
 import type { Assignment, Deployment } from "../rollout/mod.ts";
 import { isHeldElsewhere, named, UnusableVolume, type VolumeUse } from "../volumes/mod.ts";
 import type { CommandWanted, LiveCommand } from "../live_command.ts";
@@ -170,8 +171,11 @@ export class LocalApp {
       isWaiting || (isStopped && this.#isDrainedOf(program, deployment));
     const [before, after] = [this.#active, deployment && plans[0] ? [deployment.release] : []];
     this.#active = [...before, ...after];
-    const become = () =>
-      this.#dependencies.workers.become(this.name, plans, { trial, signal, sites, willReturn });
+    // A new replica of a program that has not changed needs only to start.
+    const kept = keptPrograms(this.state.running ?? undefined, deployment ?? undefined);
+    const isProven = plans.every(({ name }) => kept.includes(name));
+    const options = { trial, isProven, signal, sites, willReturn };
+    const become = () => this.#dependencies.workers.become(this.name, plans, options);
     this.#coming = deployment && plans[0] ? this.#plans.placed(deployment) : [];
     await this.relays.during(deployment?.release, become).catch(async (error) => {
       if (runsHere) await this.#plans.setup.forgetIfUnchanged(deployment.release).catch(() => {});
@@ -371,7 +375,7 @@ export class LocalApp {
       throw new ClusterError("APP_NOT_FOUND", `${here} runs no release of ${this.name}`);
     }
     if (!isUpkeep) this.checkNotPaused("run a command of");
-    const { release, release: { number, files } } = deployment;
+    const { release } = deployment;
     this.installer.checkUsable(release, this.isStarted);
     const program = this.#plans.eligible(release).find(({ plan }) => plan.name === name);
     if (name !== undefined && program === undefined) {
@@ -385,8 +389,7 @@ export class LocalApp {
     };
     this.#held.add(hold);
     try {
-      const directory = await this.#dependencies.store
-        .materialize({ app: this.name, release: number, files }, { isFresh: false });
+      const directory = await this.installer.directoryOf(release);
       await this.#plans.checkVolumes(release, directory).catch((cause) => {
         const reason = `${here} cannot run a command of ${this.name}: ${diskMessageOf(cause)}`;
         throw new ClusterError("UNAVAILABLE", reason, { cause });

@@ -21,6 +21,7 @@ import {
   OUTPUT_LINES,
   PLACEMENT_POLL_MS,
 } from "../limits.ts";
+import { partsOf } from "../records.ts";
 import {
   type AppReport,
   type Assignment,
@@ -128,7 +129,7 @@ export class Reconciler {
   kept(): StoredRelease[] {
     const { name: app, state: { running, installed } } = this.local;
     const inUse = [...running ? [running.release] : [], ...this.local.held()];
-    const kept = [...this.#assignment?.keep ?? installed, ...inUse];
+    const kept = [...this.#assignment?.keep ?? installed, ...inUse.flatMap(partsOf)];
     const stored = kept.map(({ number, files }) => ({ app, release: number, files }));
     return [...stored, ...this.#working?.kept ?? []];
   }

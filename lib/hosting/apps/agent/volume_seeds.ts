@@ -10,7 +10,7 @@ import {
 } from "../config/mod.ts";
 import { SEED_ROOM_MS } from "../limits.ts";
 import type { ReleaseImage } from "../protocol/mod.ts";
-import type { ReleaseContents } from "../records.ts";
+import { baseOf, type ReleaseContents } from "../records.ts";
 import {
   changeOwner,
   removeMountPoints,
@@ -110,7 +110,11 @@ export class VolumeSeeds {
   ): Promise<SeedCopier | undefined> {
     if (volume.seed === undefined) return this.#imageCopierOf(release, name);
     const { store, volumes: { disk } } = this.#dependencies;
-    const stored = { app: release.application.name, release: release.number, files: release.files };
+    const stored = {
+      app: release.application.name,
+      release: baseOf(release),
+      files: release.files,
+    };
     const source = posix.join(await store.materialize(stored), volume.seed);
     const isEmpty = (await disk.files.list(source)).length === 0;
     // A release's files have no owners of their own.

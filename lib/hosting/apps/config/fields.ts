@@ -381,16 +381,19 @@ const VOLUME_FIELDS: FieldTable<VolumeEntry> = {
       "should put in it into `$MUSTER_BACKUP_DIR`, or `false` to leave it out of backups.",
     whenAbsent: "its files are backed up",
     fields: NAMED_BACKUP_FIELDS,
+    isInPlace: true,
   },
   backupTimeoutMs: {
     ...milliseconds(1, BACKUP_COMMAND_MAX_MS),
     description: "The time limit of that command.",
     default: BACKUP_COMMAND_MS,
+    isInPlace: true,
   },
   backupProgram: {
     ...string("the name of a program"),
     description: "The program whose image, variables and volumes that command gets.",
     whenAbsent: "those of a hook",
+    isInPlace: true,
   },
   archive: {
     schema: { type: "object" },
@@ -399,6 +402,7 @@ const VOLUME_FIELDS: FieldTable<VolumeEntry> = {
       "`copies` and a `backup` command.",
     whenAbsent: "none",
     fields: ARCHIVE_FIELDS,
+    isInPlace: true,
   },
 };
 
@@ -424,6 +428,7 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
     }),
     description: "Lets an admin's deploy move the application out of that project, with its data.",
     isApplicationOnly: true,
+    isInPlace: true,
   },
   ...SERVICES_FIELDS,
   secrets: {
@@ -467,6 +472,7 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
     default: false,
     isApplicationOnly: true,
     fields: STANDBY_FIELDS,
+    isInPlace: true,
   },
   image: {
     ...IMAGE_SOURCE_FIELD,
@@ -512,6 +518,7 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
     description: "The time limit for each of `install`, `build` and `migrate`.",
     default: 600_000,
     isApplicationOnly: true,
+    isInPlace: true,
   },
   queues: {
     ...declarations("queue"),
@@ -520,6 +527,7 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
       fieldsOf(QUEUE_OPERATIONS.create.request)["options"] as JsonObject,
       withQueueDefaults(QUEUE),
     ),
+    isInPlace: true,
   },
   schedules: {
     ...declarations("schedule"),
@@ -528,6 +536,7 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
       fieldsOf(QUEUE_OPERATIONS["schedule-set"].request)["options"] as JsonObject,
       SCHEDULE,
     ),
+    isInPlace: true,
   },
   environments: {
     schema: {

@@ -50,7 +50,8 @@ export function neededFiles(project: LocalProject): NeededFiles {
   const scripts = words.filter((path) => SCRIPT.test(path));
   return {
     paths: inProject([
-      ...["services.json", ...namedPaths(application), ...mountedPaths(application)],
+      ...namedPaths(application),
+      ...mountedPaths(application),
       ...words.filter((path) => !SCRIPT.test(path)),
     ]),
     code: inProject([...scripts, ...running.map(({ cwd = "." }) => cwd)]),

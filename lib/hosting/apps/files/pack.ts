@@ -89,6 +89,9 @@ export class ChangedFile extends ClusterError {
   }
 }
 
+/** The master stores its settings. As a file, it would make every change restart every program. */
+const APPLICATION_FILE = /^(?:[^/]+\.)?services\.json$/;
+
 const CREDENTIALS: Readonly<Record<Exclude<Credential, "embedded">, string>> = {
   token: "a cluster's token",
   logins: "a file of saved logins",
@@ -281,12 +284,13 @@ async function walk(
   { files, clock, directory, application, ignored, signal }: PackOptions,
 ): Promise<Listing> {
   const listed = new ListedDisk(files);
+  const needed = neededFiles({ files, directory, application });
   const exclusions = new Exclusions(await loadPatterns(), {
     files: listed,
     directory,
     ignored: ignored || (files.info(`${directory}/.musterignore`) && ""),
     hasInstall: application.install !== undefined,
-    needed: neededFiles({ files, directory, application }),
+    needed,
   });
   const isPublished = staticDirectories(application).includes(".");
   const outputs = outputsOf(application);
@@ -310,6 +314,7 @@ async function walk(
       const path = prefix + name;
       // The proxy would apply it again, without knowing which files git tracks.
       if (!isUploaded(path) || (isPublished && name === ".gitignore")) continue;
+      if (APPLICATION_FILE.test(path) && !needed.paths.includes(path)) continue;
       const info = files.info(`${directory}/${path}`);
       const isDirectory = info?.kind === "directory";
       const shown = isDirectory ? `${path}/` : path;

@@ -11,6 +11,7 @@ import {
   rolloutOf,
   type VolumeRecord,
 } from "../records.ts";
+import { keptPrograms, pinnedOf } from "../restarts.ts";
 import { movingVolume } from "../volumes/mod.ts";
 import { isEligible, unitOf, writtenTags } from "../placement/mod.ts";
 import type { Host } from "./members/mod.ts";
@@ -216,8 +217,13 @@ export function started(record: AppRecord, start: Start, hosts: readonly Host[])
       const state = !isPresent ? "away" : needsFiles ? "copying" : "installed";
       return { id, name, isTrusted, state };
     });
+  const to = pending && start.to
+    ? { release: pending, secrets: start.to.secrets }
+    : pinnedOf(record, start.to);
+  const kept = keptPrograms(pinnedOf(record, record.live), to);
   const rollout: Rollout = {
     ...start,
+    ...kept.length > 0 && { kept },
     number: (record.rollouts[0]?.number ?? 0) + 1,
     from: record.live,
     step: needsFiles ? "copy" : kind === "undeploy" ? "declare" : "switch",

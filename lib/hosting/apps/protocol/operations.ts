@@ -102,7 +102,10 @@ export const APP_OPERATIONS = {
       volumeOn: node,
       image,
       programImages,
+      files,
+      restartsAll: boolean,
       assumedSecrets: array(line(256), PURGED_NAMES),
+      changedSecrets: array(line(256), PURGED_NAMES),
       // Ignored: see `KNOWS_CHOICES`.
       knowsChoices: boolean,
     }),
@@ -118,6 +121,7 @@ export const APP_OPERATIONS = {
       volumeOn: node,
       image,
       programImages,
+      restartsAll: boolean,
       lock,
       ...author,
     }),

@@ -115,6 +115,10 @@ export interface RolloutView {
   readonly endedAt: number | null;
   /** Its members, in the order in which they switch, except that new replicas go first. */
   readonly members: readonly RolloutMember[];
+  /** The programs whose processes keep running; absent if there are none. */
+  readonly kept?: readonly string[] | undefined;
+  /** Once it is done: the members that it missed, and that may serve without a new access rule. */
+  readonly unguarded?: readonly string[] | undefined;
   /** Why it failed; set from the step `revert` on. */
   readonly failure: Failure | null;
   /** Absent without `operate` or `deploy`, if no hook printed, and once another starts. */
@@ -370,7 +374,14 @@ export interface DeployPlan {
   }[];
   /** The programs, compared with the live release. */
   readonly programs: Changes;
-  /** The queues, likewise. */
+  /**
+   * The programs whose processes would keep running, if the request had `files`. It is absent until
+   * every member runs 0.9.0.
+   */
+  readonly kept?: readonly string[];
+  /** The members that may still serve without an access rule of the live release. */
+  readonly unguarded?: readonly string[];
+  /** The queues, compared with the live release. */
   readonly queues: Changes;
   /** The schedules, likewise. */
   readonly schedules: Changes;

@@ -6,6 +6,7 @@ import type { ReleaseFiles } from "../files/mod.ts";
 import { imageFieldsOf, type MemberProgress } from "../protocol/mod.ts";
 import {
   type AppRecord,
+  partsOf,
   type ReleaseContents,
   releaseOf,
   type Rollout,
@@ -155,7 +156,7 @@ export function strayTask({ rollout, isCanceled }: StrayMigration): Pick<Task, "
 export function assignmentOf(record: AppRecord, node: NodeId, boot: string): Assignment {
   const rollout = rolloutOf(record);
   const keep = [...record.releases, ...rollout?.pending === undefined ? [] : [rollout.pending]]
-    .map(({ number, files }) => ({ number, files }));
+    .flatMap(partsOf);
   const { name: app, strayMigration: stray, volumes } = record;
   const undeploy = record.rollouts.find(({ kind, step }) => kind === "undeploy" && step === "done");
   const idle = {
@@ -214,11 +215,19 @@ export function stampOf(assignments: readonly Assignment[]): string {
 function deploymentOf(record: AppRecord, target: Target | null): Deployment | null {
   const release = releaseOf(record, target);
   if (target === null || release === undefined) return null;
-  const { number, id, application, files, built } = release;
+  const { number, id, application, files, base, built } = release;
   // A member follows the volumes by their records, as every version does.
   const placement = record.placements?.[number];
   return {
-    release: { number, id, application, files, ...built && { built }, ...imageFieldsOf(release) },
+    release: {
+      number,
+      id,
+      application,
+      files,
+      ...base && { base },
+      ...built && { built },
+      ...imageFieldsOf(release),
+    },
     secrets: target.secrets,
     ...placement && { placement },
   };

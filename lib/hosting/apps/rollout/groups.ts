@@ -17,7 +17,6 @@ import {
 } from "../limits.ts";
 import type { RolloutMember } from "../protocol/mod.ts";
 import { type AppRecord, placementOf, type Release, releaseOf, type Rollout } from "../records.ts";
-import { getsSecret } from "../secret_scope.ts";
 import { isPlaced, type Placement } from "../placement/mod.ts";
 
 /** A program in one of the application's groups, as its member reports it. */
@@ -49,17 +48,12 @@ export type GroupObstacle =
   }
   | { readonly type: "unproven"; readonly reason: string };
 
-/** The programs in groups that get new workers. After a change of secrets, the others run on. */
-export function groupedPrograms(record: AppRecord, { kind, from, to }: Rollout): AppProgram[] {
+/** The programs in groups that get new workers. */
+export function groupedPrograms(record: AppRecord, { to, kept = [] }: Rollout): AppProgram[] {
   const application = releaseOf(record, to)?.application;
-  if (to === null || application === undefined) return [];
-  const changed = Object.keys(to.secrets).filter((name) =>
-    to.secrets[name] !== from?.secrets[name]
-  );
-  return programsOf(application).filter((program) =>
-    program.plan.group !== undefined &&
-    (kind !== "secrets" || changed.some((name) => getsSecret(application, program, name)))
-  );
+  if (application === undefined) return [];
+  return programsOf(application)
+    .filter(({ plan }) => plan.group !== undefined && !kept.includes(plan.name));
 }
 
 /**

@@ -32,8 +32,10 @@ import {
   type Rollout,
   rolloutOf,
 } from "../records.ts";
+import { needsMigration, pinnedOf } from "../restarts.ts";
 import { choicesIn } from "../stored_choices.ts";
 import { obstacleToEndingStandby, obstacleToGoingLive } from "./standby.ts";
+import { unguardedMembers } from "./access_rules.ts";
 import { type AppReport, type Outcome, strayTask, taskKey } from "./assignments.ts";
 import { copiesTurn, withStaggeredRevert } from "./copies.ts";
 import { groupObstacle, type GroupsObserved, namingUntried } from "./groups.ts";
@@ -364,10 +366,11 @@ function afterInstall(record: AppRecord, rollout: Rollout, observed: Observed): 
   if (ready.length === 0) return fail(rollout, "No member that has installed the release is up");
   const unsafe = obstacleToEndingStandby(record, rollout, ready);
   if (unsafe !== undefined) return fail(rollout, unsafe);
-  const application = releaseOf(record, rollout.to)?.application;
-  const migrates = rollout.kind === "deploy" && application !== undefined &&
-    hasMigration(application);
+  const to = pinnedOf(record, rollout.to);
+  const migrates = rollout.kind === "deploy" && to !== undefined &&
+    hasMigration(to.release.application) && needsMigration(pinnedOf(record, rollout.from), to);
   if (!migrates) return { ...rollout, step: "declare" };
+  const { application } = to.release;
   const holders = ready.filter(({ id }) => rollout.migrateOn?.includes(id) ?? true);
   if (holders.length === 0) {
     return fail(rollout, "No member that has the volumes is up for migrate");
@@ -411,7 +414,9 @@ function switchNext(record: AppRecord, rollout: Rollout, observed: Observed): Ap
   const unsafe = next === undefined ? obstacleToGoingLive(record, rollout) : undefined;
   if (unsafe !== undefined) return replace(record, fail(rollout, unsafe));
   if (next === undefined) {
-    return end(record, { ...rollout, members: namingUntried(record, rollout, observed) }, observed);
+    const unguarded = unguardedMembers(record, rollout, observed.member);
+    const named = { ...rollout, members: namingUntried(record, rollout, observed) };
+    return end(record, { ...named, ...unguarded.length > 0 && { unguarded } }, observed);
   }
   return replace(record, { ...rollout, members: withState(members, next.id, "switching") });
 }

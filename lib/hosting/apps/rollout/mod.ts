@@ -12,10 +12,12 @@
  * Between the members' turns, `groups.ts` judges the singleton groups. `replicas.ts` orders the
  * turns, and waits for a replica of each program after the last. `copies.ts` does both for the
  * copies of a volume. `standby.ts` fails a rollout that a failover has made unsafe.
- * `migration.ts` says where and for how long the step `migrate` may run.
+ * `migration.ts` says where and for how long the step `migrate` may run. `access_rules.ts`
+ * names the members that may still serve a site without its new access rule.
  *
  * @module
  */
+export { stillUnguarded } from "./access_rules.ts";
 export * from "./assignments.ts";
 export * from "./groups.ts";
 export * from "./machine.ts";

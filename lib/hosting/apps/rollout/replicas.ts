@@ -79,7 +79,7 @@ function becomingSingletons(record: AppRecord, { from, to }: Rollout): AppProgra
  */
 export function replicaObstacle(
   record: AppRecord,
-  { kind, to, members }: Rollout,
+  { kind, to, members, kept = [] }: Rollout,
   observed: ReplicasObserved,
 ): GroupObstacle | undefined {
   const release = releaseOf(record, to);
@@ -92,6 +92,7 @@ export function replicaObstacle(
   const programs = programsOf(release.application);
   for (const program of programs.filter(({ replicas }) => replicas !== undefined)) {
     const { name, minHealthyMs = 0, supervision: { startTimeoutMs } } = program.plan;
+    if (kept.includes(name)) continue;
     const unit = unitOf(program, programs);
     // As for any program, members that are all down or may not vote do not hold up a deploy.
     if (!switched.some(({ tags }) => unit.every((each) => isEligible(each, tags)))) continue;

@@ -60,6 +60,8 @@ export interface Field<Value = unknown> extends ValueType {
   readonly whenAbsent?: string;
   /** Whether `--services` and `serve()` refuse it, and so everything in it. */
   readonly isApplicationOnly?: true;
+  /** Set if no process sees it, so that a deploy applies it, and all in it, without a restart. */
+  readonly isInPlace?: true;
   /** The flag of `muster serve` that sets it. */
   readonly flag?: string;
   /** Set if errors must not show its value. They give this advice instead. */
@@ -103,6 +105,22 @@ export function listFields(table: FieldTable): ListedField[] {
     }));
     return [{ path: name, field, isApplicationOnly }, ...nested];
   });
+}
+
+/** A value without the fields, at any depth, that its table marks with `isInPlace`. */
+export function withoutInPlaceFields(table: FieldTable, value: unknown): Json {
+  if (!isJsonObject(value)) return value as Json;
+  const kept = Object.entries(value).flatMap(([name, given]) => {
+    const { isInPlace, fields, each } = table[name] ?? {};
+    if (isInPlace || given === undefined) return [];
+    if (fields === undefined || !isJsonObject(given)) return [[name, given]];
+    if (each !== "value") return [[name, withoutInPlaceFields(fields, given)]];
+    const inner = Object.entries(given).map((
+      [key, one],
+    ) => [key, withoutInPlaceFields(fields, one)]);
+    return [[name, Object.fromEntries(inner)]];
+  });
+  return Object.fromEntries(kept);
 }
 
 /** Whether a value is valid under a schema. */

@@ -349,6 +349,7 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
     description:
       'Stands for `hosts`, `"port": 443`, `"bind": "0.0.0.0"`, `"tls": "auto"` and `"forward": true`.',
     isApplicationOnly: true,
+    isInPlace: true,
   },
   port: {
     ...integer(0, 65_535),
@@ -358,12 +359,14 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
     isRequired: true,
     alternative: "domain",
     flag: "--web",
+    isInPlace: true,
   },
   bind: {
     ...refined<string>(string('an IP address or a host name, like "0.0.0.0"'), isHost),
     description: "The address that the proxy listens on.",
     whenAbsent: "the node's address",
     flag: "--web",
+    isInPlace: true,
   },
   hosts: {
     ...refined<readonly string[]>(
@@ -374,6 +377,7 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
     description: "The names that the program serves, so that several programs can share a port.",
     whenAbsent: "all that no other program serves",
     flag: "--web-host",
+    isInPlace: true,
   },
   path: {
     ...string('a path of letters, digits and - . _ ~ @ without wildcards, like "/api"', {
@@ -382,11 +386,13 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
     }),
     description: "The path prefix that it serves, so that several programs can share a host.",
     default: "/",
+    isInPlace: true,
   },
   stripPath: {
     ...BOOLEAN,
     description: "Removes `path` from requests, and names it in `X-Forwarded-Prefix`.",
     default: false,
+    isInPlace: true,
   },
   redirectFrom: {
     ...refined<readonly string[]>(
@@ -395,6 +401,7 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
     ),
     mistakes: HOST_MISTAKES,
     description: "Other names, which are redirected to the first of `hosts`.",
+    isInPlace: true,
   },
   upstream: {
     ...oneOf("h2c"),
@@ -406,6 +413,7 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
     description: "The page that visitors get during `muster maintenance`.",
     whenAbsent: "a built-in page",
     isApplicationOnly: true,
+    isInPlace: true,
   },
   health: {
     ...string('a URL-encoded path, like "/up"', { pattern: "^/[!-~]*$" }),
@@ -433,6 +441,7 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
       certSecret: { ...PEM_SECRET, description: "The secret to use instead of `cert`." },
       keySecret: { ...PEM_SECRET, description: "The secret to use instead of `key`." },
     },
+    isInPlace: true,
   },
   basicAuth: {
     ...string('the name of a secret of user:password lines, like "TESTERS"', SECRET_NAME),
@@ -440,16 +449,19 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
     description: "A secret of `user:password` lines. Every request needs one of these logins.",
     whenAbsent: "the site is public",
     isApplicationOnly: true,
+    isInPlace: true,
   },
   allowFrom: {
     ...addressRanges({ minItems: 1, maxItems: ALLOWED_RANGES }),
     description: "The addresses of the visitors that it admits. Others get 403.",
     whenAbsent: "all",
+    isInPlace: true,
   },
   forwardAuth: {
     ...object('{"url": "http://127.0.0.1:9091/auth", "copyHeaders": ["Remote-User"]}'),
     description: "A login service that must approve each request.",
     fields: FORWARD_AUTH_FIELDS,
+    isInPlace: true,
   },
   public: {
     ...BOOLEAN,
@@ -457,11 +469,13 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
       "Lets it do without `allowFrom`, `basicAuth` and `forwardAuth` on a protected site.",
     default: false,
     isApplicationOnly: true,
+    isInPlace: true,
   },
   trustedProxies: {
     ...addressRanges(),
     description: "The peers whose `X-Forwarded-*` headers are kept.",
     flag: "--trusted-proxy",
+    isInPlace: true,
   },
   proxyProtocol: {
     ...BOOLEAN,
@@ -469,11 +483,13 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
       "Takes the visitor's address from the PROXY protocol header of `trustedProxies`, " +
       "for all programs on the port.",
     default: false,
+    isInPlace: true,
   },
   compress: {
     ...BOOLEAN,
     description: "Compresses text responses and files with gzip.",
     default: false,
+    isInPlace: true,
   },
   headers: {
     schema: {
@@ -485,6 +501,7 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
       'or null to remove it, like {"X-Frame-Options": "DENY", "Server": null}',
     description: "Headers to set on every response, or with `null` to remove.",
     fault: siteHeadersFault,
+    isInPlace: true,
   },
   assets: {
     schema: {
@@ -496,48 +513,57 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
       'URL prefixes that end in a slash, each with a directory in the release, like {"/assets/": "public/assets"}',
     description: "Serves a file from another release if a worker answers 404 under a prefix.",
     isApplicationOnly: true,
+    isInPlace: true,
   },
   accessLog: {
     ...BOOLEAN,
     description: "Adds a line for each request to the program's log, as worker 0.",
     default: false,
     flag: "--access-log",
+    isInPlace: true,
   },
   responseTimeoutMs: {
     ...TIMEOUT,
     description: "The time for a worker to begin its response before a 504.",
     default: 60_000,
+    isInPlace: true,
   },
   idleTimeoutMs: {
     ...milliseconds(1, HTTP_IDLE_MAX_MS),
     description: "How long a client's connection stays open after its last response.",
     default: 75_000,
+    isInPlace: true,
   },
   maxBodyBytes: {
     ...integer(1),
     description: "The largest request body; a larger one gets 413.",
     whenAbsent: "no limit",
+    isInPlace: true,
   },
   http2: {
     ...BOOLEAN,
     description: "With `tls`: `false` turns HTTP/2 off, for all programs on the port.",
     default: true,
+    isInPlace: true,
   },
   affinity: {
     ...oneOf("address"),
     description: "Sends each client address to one worker, for as long as that worker is ready.",
     whenAbsent: "the least busy worker",
+    isInPlace: true,
   },
   forward: {
     ...BOOLEAN,
     description: "Serves it on every member that may vote. `domain` and `standby` turn it on.",
     default: false,
     isApplicationOnly: true,
+    isInPlace: true,
   },
   shutdownDelayMs: {
     ...milliseconds(0, PHASE_MAX_MS),
     description: "How long `/.muster/up` fails before a stopping or drained node stops serving.",
     whenAbsent: "7000 if that path is being polled, otherwise 0",
+    isInPlace: true,
   },
 };
 
@@ -633,6 +659,7 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     description: "The processes on each member; a range grows while calls or requests wait.",
     default: 1,
     flag: "--workers",
+    isInPlace: true,
   },
   concurrency: {
     ...integer(1, CALLS_PER_WORKER),
@@ -795,6 +822,7 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     default: 0,
     defaultFor: { daemon: MIN_HEALTHY_MS, web: MIN_HEALTHY_MS },
     flag: "--min-healthy",
+    isInPlace: true,
   },
   replace: {
     ...oneOf("stop-first", "overlap"),
@@ -806,6 +834,7 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     ...strings("names of programs"),
     description: "The programs in this file that must be ready before it starts.",
     default: [],
+    isInPlace: true,
   },
   singleton: {
     ...BOOLEAN,
@@ -838,6 +867,7 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     description: "Runs it only on the members that have all of these tags.",
     default: {},
     isApplicationOnly: true,
+    isInPlace: true,
   },
   listen: {
     ...integer(1, 65_535),
@@ -1041,6 +1071,7 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
       "member fails.",
     whenAbsent: "all of them",
     isApplicationOnly: true,
+    isInPlace: true,
   },
   etcd: {
     ...BOOLEAN,
@@ -1063,18 +1094,21 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     description: "The files whose changes restart it in `muster dev`; a deploy ignores it.",
     whenAbsent: "the source files",
     isApplicationOnly: true,
+    isInPlace: true,
   },
   cron: {
     ...string('a cron expression, like "0 3 * * *"'),
     description: "Runs it to completion at these times, on one of its members.",
     whenAbsent: "it runs all the time",
     isApplicationOnly: true,
+    isInPlace: true,
   },
   timeZone: {
     ...string('an IANA time zone, like "Europe/Berlin"'),
     description: "The time zone of `cron`.",
     default: "UTC",
     isApplicationOnly: true,
+    isInPlace: true,
   },
   once: {
     ...BOOLEAN,

@@ -58,6 +58,7 @@ function fieldSchema(field: Field): JsonObject {
     field.description,
     absent !== undefined && `Default: ${absent}.`,
     field.isApplicationOnly && "Only for a deployed application.",
+    field.isInPlace && "A deploy changes it without a restart.",
   ].filter(Boolean).join(" ");
   return {
     description,

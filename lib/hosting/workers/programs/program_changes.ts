@@ -1,4 +1,6 @@
+import { jsonEquals } from "../../../cluster/state/store/mod.ts";
 import type { ProgramPlan } from "../program_options.ts";
+import { secretsOf } from "./program_secrets.ts";
 
 /** The difference between two configurations. */
 export interface ProgramChanges {
@@ -24,7 +26,7 @@ export function changesBetween(
   const scaled: ProgramPlan[] = [];
   for (const plan of wanted) {
     const old = before.get(plan.name) ?? plan;
-    if (essenceOf(old) !== essenceOf(plan)) replaced.push(plan);
+    if (!canKeepWorkers(old, plan)) replaced.push(plan);
     else if (isRescaled(old, plan)) scaled.push(plan);
   }
   const added = wanted.filter(({ name }) => !before.has(name));
@@ -37,7 +39,23 @@ export function isRescaled(before: ProgramPlan, after: ProgramPlan): boolean {
   return String(before.supervision.workers) !== String(after.supervision.workers);
 }
 
-/** A comparable string of the settings whose change requires new workers. */
+/** Whether a program that keeps its workers needs a new route in the proxy, or other secrets. */
+export function isReconfigured(before: ProgramPlan, after: ProgramPlan): boolean {
+  return before.secrets !== after.secrets || before.app?.release !== after.app?.release ||
+    before.cwd !== after.cwd || JSON.stringify(before.http) !== JSON.stringify(after.http);
+}
+
+function canKeepWorkers(before: ProgramPlan, after: ProgramPlan): boolean {
+  if (after.identity === undefined) return essenceOf(before) === essenceOf(after);
+  // It would go on waiting for versions that the cluster may have deleted.
+  if (before.secrets !== after.secrets && before.secrets && !secretsOf(before)?.held) return false;
+  const seenBy = (
+    { identity = null, fileEnv = {}, copy }: ProgramPlan,
+  ) => [identity, fileEnv, copy?.id ?? null];
+  return jsonEquals(seenBy(before), seenBy(after));
+}
+
+/** A comparable string of those settings of a node's own program whose change requires new workers. */
 function essenceOf(
   { after: _after, minHealthyMs: _minHealthyMs, override: _override, env, supervision, ...plan }:
     ProgramPlan,

@@ -5,12 +5,13 @@ import { immediate, isRelayedServer, rolling, withTrial } from "../switching/mod
 import { checkProgram } from "./check_program.ts";
 import { withEnvFile, withEnvFileIfReadable } from "./env_files.ts";
 import { checkConflicts, ownedBy } from "./plan_owners.ts";
-import { changesBetween, type ProgramChanges } from "./program_changes.ts";
+import { changesBetween, isReconfigured, type ProgramChanges } from "./program_changes.ts";
 import { fetchSecrets, holdingSecrets } from "./program_secrets.ts";
 import type { ProgramVersions } from "./program_versions.ts";
 import type { ProgramHost, RunningProgram } from "./running_program.ts";
 import type { Sites } from "./sites.ts";
 import { errorOf, runSwitch } from "./switch_driver.ts";
+import { holdMsFor } from "./web_workers.ts";
 
 /**
  * Replaces a node's programs with new versions, for a deploy, a reload or a restart: a *switch*. In
@@ -77,7 +78,7 @@ export class ProgramSwitches {
     given: readonly ProgramPlan[],
     options: SwitchOptions & { readonly app?: string } = {},
   ): Promise<ProgramChanges> {
-    const { app, trial = true, sites = [], signal, willReturn } = options;
+    const { app, trial = true, isProven, sites = [], signal, willReturn } = options;
     const { orders } = this.#host;
     return this.#inTurn(app, async () => {
       const { plans, changes, renewed } = this.#compare(app, given);
@@ -96,14 +97,11 @@ export class ProgramSwitches {
       }
       const old = this.#versions.of(app);
       if (trial) this.#versions.earlier.delete(app);
+      const policy = !trial ? "none" : isProven ? "start" : "health";
       const result = await this.#sites.switchTo(
         app,
         { sites, trial, signal },
-        () =>
-          this.#switch(old, plans, renewed, trial ? "health" : "none", {
-            signal,
-            mustBeClosed: trial,
-          }),
+        () => this.#switch(old, plans, renewed, policy, { signal, mustBeClosed: trial }),
       );
       if (trial && app !== undefined) this.#versions.earlier.set(app, old);
       else this.#versions.earlier.delete(app);
@@ -160,8 +158,16 @@ export class ProgramSwitches {
     const involved = [...old.map(({ plan }) => plan), ...renewed];
     const app = involved[0]?.app?.name;
     const unpins = involved.map((plan) => this.#versions.groupOf(plan)?.pin());
+    await using cleanup = new AsyncDisposableStack();
     try {
       if (policy === "health") await this.#claimGroups(renewed);
+      const changed = plans.filter((plan) =>
+        plan.identity !== undefined && !renewed.includes(plan) &&
+        isReconfigured(this.#versions.current.get(plan.name)!.plan, plan)
+      );
+      if (changed.length > 0) {
+        await this.#prepareInPlace(old, changed, cleanup, { signal, mustBeClosed });
+      }
       const leftovers = [...this.#versions.aside].filter(({ plan }) => plan.app?.name === app);
       const next = plans.map((plan) =>
         renewed.includes(plan)
@@ -177,13 +183,37 @@ export class ProgramSwitches {
       const outcome = await runSwitch(clock, procedure, {
         cancels: { "the node is leaving": leaving, "the switch was cancelled": signal },
         takeOver: (from, to) => this.#versions.takeOver(from, to),
-        commit: () => next.forEach((program, at) => program.follow(plans[at]!)),
+        commit: () =>
+          Promise.all(next.map((program, at) => program.follow(plans[at]!))).then(() =>
+            cleanup.disposeAsync()
+          ),
       });
       if (outcome.result !== "switched") throw errorOf(outcome, old);
       this.#host.logs.keep(new Set(this.#versions.all().map(({ plan }) => plan.name)));
       return { untried: outcome.untried };
     } finally {
       for (const unpin of unpins) unpin?.();
+    }
+  }
+
+  /** Does all that can fail for the programs that keep their workers, and so follow at the commit. */
+  async #prepareInPlace(
+    old: readonly RunningProgram[],
+    changed: readonly ProgramPlan[],
+    cleanup: AsyncDisposableStack,
+    { signal, mustBeClosed }: Pick<SwitchOptions, "signal"> & { mustBeClosed: boolean },
+  ): Promise<void> {
+    // Only a route that is held gives up its host names to another program.
+    const holdMs = holdMsFor(old.map(({ plan }) => plan));
+    for (const { web } of old) if (web) cleanup.defer(web.hold(holdMs));
+    try {
+      for (const plan of changed) {
+        await fetchSecrets(this.#host.node.ports.clock, plan, signal, this.#versions.leaving);
+        cleanup.use(await this.#versions.current.get(plan.name)?.prepare(plan, mustBeClosed));
+      }
+    } catch (cause) {
+      const message = `Nothing has changed: ${messageOf(cause)}`;
+      throw new ClusterError("RELOAD_FAILED", message, { cause });
     }
   }
 

@@ -20,7 +20,7 @@ import {
 import { withoutProcessOne } from "../process_setting.ts";
 import type { ProgramPlan, StartVariables } from "../program_options.ts";
 import type { CallNumber, CallOutcome, ProgramInput, WorkerNumber } from "../supervision/mod.ts";
-import { CheckCommand } from "./check_command.ts";
+import { CheckCommand, type Starter } from "./check_command.ts";
 import { startOf } from "./check_program.ts";
 import type { Codec } from "./codec.ts";
 import type { CopyWorkers } from "./copy_workers.ts";
@@ -118,6 +118,16 @@ export class ProgramWorkers implements WorkerHandler {
   untilEnded(): Promise<void> {
     if (this.#workers.size === 0) return Promise.resolve();
     return new Promise((resolve) => this.#gone.add(resolve));
+  }
+
+  /** Moves the running workers into the plan's fence, or out of any. One that cannot is killed. */
+  async refence(): Promise<void> {
+    const fence = this.#owner.plan().isolation?.fence;
+    const moves = [...this.#workers.values()].map((worker) =>
+      worker.pid &&
+      this.#host.processes.setFence?.(worker.pid, fence).catch(() => worker.kill("KILL"))
+    );
+    await Promise.all(moves);
   }
 
   /** Withdraws a worker's services, and asks it to finish its calls. */
@@ -235,7 +245,7 @@ export class ProgramWorkers implements WorkerHandler {
       const log = (line: string) => worker.log(line);
       const report = (failure?: string) => this.input({ type: "health", worker: number, failure });
       worker.check = check
-        ? new CheckCommand(clock, processes, check, log)
+        ? new CheckCommand(clock, this.#inCurrentFence(), check, log)
         : healthcheckOf({ clock, processes }, plan, process, start, { log, report });
       worker.began(process, this.#codecFor(worker));
       void warnOfUnlistedPorts(clock, plan, worker, () => this.listeningPorts(number));
@@ -244,6 +254,19 @@ export class ProgramWorkers implements WorkerHandler {
     } catch (error) {
       this.#remove({ type: "not-spawned", worker: number, reason: messageOf(error) });
     }
+  }
+
+  /** Starts a worker's checks, which follow it from one fence to another. */
+  #inCurrentFence(): Starter {
+    const { processes } = this.#host;
+    return {
+      spawn: (start, handler) => {
+        const fence = this.#owner.plan().isolation?.fence;
+        const isolation = start.isolation && { ...start.isolation, fence };
+        return processes.spawn({ ...start, isolation }, handler);
+      },
+      pausedMs: (start) => processes.pausedMs?.(start) ?? 0,
+    };
   }
 
   #codecFor(worker: Worker): Codec {

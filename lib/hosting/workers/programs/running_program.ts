@@ -32,7 +32,7 @@ import { RelayedWorkers } from "./relayed_workers.ts";
 import type { StandingOrders } from "./standing_orders.ts";
 import { TcpWorkers } from "./tcp_workers.ts";
 import type { WebHost } from "./web_host.ts";
-import { WebWorkers } from "./web_workers.ts";
+import { type WebSite, WebWorkers } from "./web_workers.ts";
 
 /** The worker number under which a web program's access log appears. */
 const PROXY_SLOT = 0;
@@ -124,14 +124,8 @@ export class RunningProgram {
     const checkListening = networkOf(plan) &&
       ((worker: WorkerNumber) => this.workers.checkListening(worker));
     this.web = plan.http && new WebWorkers(host.web, ports.clock, {
+      ...siteOf(plan, plan.http),
       name: plan.name,
-      owner: plan.app?.name,
-      release: plan.app?.release,
-      http: plan.http,
-      static: plan.static,
-      certify: plan.certify,
-      cwd: plan.cwd,
-      isolation: plan.isolation,
       drainTimeoutMs: plan.supervision.drainTimeoutMs,
       isScaling: () => this.#range[0] < this.#range[1],
       input,
@@ -142,7 +136,6 @@ export class RunningProgram {
       },
       checkListening,
       log: (line) => this.workers.log(PROXY_SLOT, line),
-      secrets: () => secretsOf(this.plan)?.held,
     }, isAside ? "unused" : "active");
     const workerOf = (worker: WorkerNumber) => this.workers.all.get(worker);
     const tcp = { name: plan.name, plan, input, warn, workerOf, checkListening };
@@ -203,10 +196,18 @@ export class RunningProgram {
     this.scale(range, other.web && other.supervision.load.workers);
   }
 
-  /** Adopts a plan that needs no new workers, and applies its worker count. */
-  follow(plan: ProgramPlan): void {
-    if (isRescaled(this.plan, plan)) this.scale(plan.supervision.workers);
+  /** See `WebWorkers.prepareSite`. */
+  async prepare(plan: ProgramPlan, mustBeClosed: boolean): Promise<AsyncDisposable | undefined> {
+    return plan.http && await this.web?.prepareSite(siteOf(plan, plan.http), mustBeClosed);
+  }
+
+  /** Adopts a plan that needs no new workers. Resolves once the proxy enforces its rules. */
+  async follow(plan: ProgramPlan): Promise<void> {
+    const before = this.plan;
+    if (isRescaled(before, plan)) this.scale(plan.supervision.workers);
     this.plan = plan;
+    const isRefenced = before.isolation?.fence !== plan.isolation?.fence;
+    await Promise.all([isRefenced && this.workers.refence(), this.web?.commitSite()]);
   }
 
   scale(workers: SupervisionOptions["workers"], initial = 0): void {
@@ -524,4 +525,19 @@ export class RunningProgram {
     const about = worker === undefined ? {} : { worker };
     node.events.emit({ event: "program", program: name, ...about, change: news.news, message });
   }
+}
+
+function siteOf(plan: ProgramPlan, http: WebSite["http"]): WebSite {
+  const { app, static: site, certify, cwd, isolation } = plan;
+  const secrets = () => secretsOf(plan)?.held;
+  return {
+    http,
+    owner: app?.name,
+    release: app?.release,
+    static: site,
+    certify,
+    cwd,
+    isolation,
+    secrets,
+  };
 }

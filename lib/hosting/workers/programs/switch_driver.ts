@@ -9,7 +9,7 @@ export interface SwitchHost {
   /** Signals that cancel the switch, by the reason to give. */
   readonly cancels: Readonly<Record<string, AbortSignal | undefined>>;
   takeOver(from: readonly RunningProgram[], to: readonly RunningProgram[]): void;
-  commit(): void;
+  commit(): Promise<unknown>;
 }
 
 /** Performs the steps of a `Switch`, and resolves to its outcome. It decides nothing itself. */

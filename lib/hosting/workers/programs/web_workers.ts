@@ -7,10 +7,14 @@ import type { ProgramInput, WorkerNumber } from "../supervision/mod.ts";
 import { FailureStreak } from "./failure_streak.ts";
 import type { WebHost } from "./web_host.ts";
 
-/** What `WebWorkers` needs from its program. */
-export interface WebProgram extends RouteContext {
-  readonly name: string;
+/** What decides a program's route. It can change while the workers run. */
+export interface WebSite extends RouteContext {
   readonly http: HttpOptions;
+}
+
+/** What `WebWorkers` needs from its program. */
+export interface WebProgram extends WebSite {
+  readonly name: string;
   readonly drainTimeoutMs: Millis;
   /** Whether its number of workers follows the load. */
   isScaling(): boolean;
@@ -45,7 +49,7 @@ export class WebWorkers {
   exposedAt: string | undefined;
   readonly #host: WebHost;
   readonly #clock: Clock;
-  readonly #program: WebProgram;
+  #program: WebProgram;
   /** The workers from `prepare` until `ended`. */
   readonly #workers = new Set<WorkerNumber>();
   readonly #ports = new Map<WorkerNumber, number>();
@@ -58,6 +62,10 @@ export class WebWorkers {
   #isNeeded = false;
   #opening: Promise<Route> | undefined;
   #route: Route | undefined;
+  /** From `prepareSite` until `commitSite`. It has a route only if one was open. */
+  #coming: { readonly program: WebProgram; readonly route: Route | undefined } | undefined;
+  /** The routes of earlier sites, while they have requests in flight, such as WebSockets. */
+  readonly #former = new Set<Route>();
   #sampling: Timer | undefined;
   /** From when this version takes requests. It outlasts workers that crash. */
   #streak: FailureStreak | undefined;
@@ -85,7 +93,7 @@ export class WebWorkers {
   setActive(isActive: boolean): void {
     if (isActive) this.#role = "active";
     else if (this.#role === "active") this.#role = "standby";
-    this.#publish();
+    void this.#publish();
   }
 
   /** Opens the public port if necessary. Throws as `WebProxy.open`. */
@@ -101,12 +109,47 @@ export class WebWorkers {
   hold(ms: Millis): () => Promise<void> {
     const hold = { ms };
     this.#holds.add(hold);
-    this.#publish();
+    void this.#publish();
     return () => {
       this.#holds.delete(hold);
-      this.#publish();
+      void this.#publish();
       return this.#closeIfUnused();
     };
+  }
+
+  /**
+   * Opens a route with other rules beside the current one, without workers. Disposing of the result
+   * closes it again, unless it was committed. The caller must `hold` the port until then.
+   *
+   * @throws as `WebProxy.open`, or if the site `mustBeClosed` and its workers are not.
+   */
+  async prepareSite(site: WebSite, mustBeClosed: boolean): Promise<AsyncDisposable> {
+    const program = { ...this.#program, ...site };
+    if (mustBeClosed && this.exposedAt !== undefined && isGuarded(site.http)) {
+      throw new Error(`"${program.name}" ${exposureText(this.exposedAt)}`);
+    }
+    this.#coming = { program, route: this.#route && await this.#openRoute(program, "unused") };
+    return {
+      [Symbol.asyncDispose]: async () => {
+        const unused = this.#coming?.route;
+        this.#coming = undefined;
+        await unused?.close(0);
+      },
+    };
+  }
+
+  /**
+   * Gives the workers to the prepared route, and resolves once new requests take it. A request
+   * stays with its route to the end, and so never sees rules of both.
+   */
+  async commitSite(): Promise<void> {
+    if (this.#coming === undefined) return;
+    const { program, route } = this.#coming;
+    this.#coming = undefined;
+    this.#program = program;
+    if (this.#opening === undefined) return;
+    await (this.#opening = this.#opening.catch(() => {}).then(() => this.#open(route)));
+    await this.#publish();
   }
 
   /**
@@ -170,13 +213,14 @@ export class WebWorkers {
     if (port === undefined || this.#routed.has(port) === isRouted) return;
     if (isRouted) this.#routed.add(port);
     else this.#routed.delete(port);
-    this.#publish();
+    void this.#publish();
   }
 
   /** Reports when a worker that has left the rotation has finished its requests. */
   async drain(worker: WorkerNumber): Promise<void> {
     const port = this.#ports.get(worker);
-    if (port !== undefined) await this.#route?.drained(port);
+    const routes = [...this.#former, ...this.#route ? [this.#route] : []];
+    if (port !== undefined) await Promise.all(routes.map((route) => route.drained(port)));
     this.#program.input({ type: "drained", worker });
   }
 
@@ -215,7 +259,7 @@ export class WebWorkers {
     const wasScaling = this.#program.isScaling();
     this.#sampling = this.#clock.setTimer(TRAFFIC_SAMPLE_MS, () => {
       this.#sampling = undefined;
-      const { inFlight, statuses } = route.statistics();
+      const { inFlight, statuses } = (this.#route ?? route).statistics();
       this.#streak?.observe(statuses);
       const isScaling = this.#program.isScaling();
       const requests = this.#role === "active" && isScaling ? inFlight : 0;
@@ -224,22 +268,37 @@ export class WebWorkers {
     });
   }
 
-  async #open(): Promise<Route> {
+  /** Takes a new route into use, in the place of any current one. */
+  async #open(prepared?: Route): Promise<Route> {
+    const former = this.#route;
     try {
-      const { proxy } = await this.#host.ports();
-      const { name, http } = this.#program;
-      this.#route = await proxy.open(name, http, { ...this.#program, role: this.#role });
+      this.#route = prepared ?? await this.#openRoute(this.#program, this.#role);
       // The role may have changed meanwhile.
-      this.#publish();
+      void this.#publish();
       this.sample();
       return this.#route;
     } catch (error) {
-      this.#opening = undefined;
+      this.#route = this.#opening = undefined;
       throw error;
+    } finally {
+      if (former !== undefined) void this.#retire(former);
     }
   }
 
-  #publish(): void {
+  async #openRoute(program: WebProgram, role: WebRole): Promise<Route> {
+    const { proxy } = await this.#host.ports();
+    return await proxy.open(program.name, program.http, { ...program, role });
+  }
+
+  /** It takes no further request. Those in flight need no limit, since they end with the workers. */
+  async #retire(route: Route): Promise<void> {
+    this.#former.add(route);
+    void route.setUpstreams([], [], { role: "standby" });
+    await route.close(Number.MAX_SAFE_INTEGER);
+    this.#former.delete(route);
+  }
+
+  async #publish(): Promise<void> {
     if (this.#role !== "active") this.#streak = undefined;
     else if (this.#route !== undefined && this.#routed.size > 0) {
       this.#streak ??= new FailureStreak(this.#route.statistics().statuses);
@@ -247,7 +306,7 @@ export class WebWorkers {
     const portsIf = (role: WebRole) => this.#role === role ? [...this.#routed] : [];
     const holdMs = Math.max(0, ...[...this.#holds].map(({ ms }) => ms));
     const standing = { role: this.#role, ...holdMs > 0 && { holdMs } };
-    void this.#route?.setUpstreams(portsIf("active"), portsIf("standby"), standing);
+    await this.#route?.setUpstreams(portsIf("active"), portsIf("standby"), standing);
   }
 }
 

@@ -4,6 +4,7 @@
  */
 import type {
   CommandOptions,
+  Isolation,
   ProgramEnd,
   ProgramStart,
   RunningCommand,
@@ -66,11 +67,12 @@ export class FencedMachine {
   }
 
   /** Starts a worker that holds `lock`. Its stop signal makes it create `saved`, but not exit. */
-  spawnWorker(ended: (how: ProgramEnd) => void): void {
+  spawnWorker(ended: (how: ProgramEnd) => void, isolation: Isolation = this.isolation): number {
     const script = `exec 9>lock 2>&-; flock 9; trap ': >saved' USR1; : >started; ${WRITER}`;
-    const start = { command: ["sh", "-c", script], isolation: this.isolation, isDaemon: true };
+    const start = { command: ["sh", "-c", script], isolation, isDaemon: true };
     const handler = { line() {}, errorLine() {}, tooLong() {}, writable() {}, ended };
-    this.processes.spawn({ ...start, stopSignal: "SIGUSR1", stopTimeoutMs: HOUR_MS }, handler);
+    const options = { ...start, stopSignal: "SIGUSR1", stopTimeoutMs: HOUR_MS } as const;
+    return this.processes.spawn(options, handler).pid;
   }
 
   async start(

@@ -226,3 +226,25 @@ test("no program stays paused when the node or its shells are frozen or killed",
     await (await machine.start("flock lock true")).ended;
   }
 });
+
+test("a running worker can be moved into a fence, and out of it", async (machine) => {
+  const { promise: ended, resolve } = Promise.withResolvers<ProgramEnd>();
+  const pid = machine.spawnWorker(resolve, { ...machine.isolation, fence: undefined });
+  await machine.writes();
+  assert(machine.fence.isEmpty);
+  await machine.processes.setFence(pid, "app");
+  assert(!machine.fence.isEmpty);
+  await machine.processes.setFence(pid, undefined);
+  // The lease's end kills this command, and so would have killed the worker too.
+  const command = await machine.start("sleep 9999");
+  machine.renew(1);
+  await command.ended;
+  machine.renew(0);
+  await machine.writes();
+  assert(!machine.has("saved"));
+  await assertRejects(() => machine.processes.setFence(pid, "app"), Error, "no lease");
+  machine.renew(HOUR_MS);
+  await machine.processes.setFence(pid, "app");
+  machine.renew(1);
+  assertEquals((await ended).signal, "SIGKILL");
+});

@@ -19,7 +19,7 @@ Deno.test("the commands show what changes, and end by saying which release is li
     const run = await world.deploy({ version: "v1" }, {}, "--message", "First\n\nThe body");
     assertMatch(
       run.out,
-      /^shop: 3 files, \d+B\nIf any .*\nUploaded \d+B to node2\n/,
+      /^shop: 2 files, \d+B\nIf any .*\nUploaded \d+B to node2\n/,
     );
     assertMatch(run.out, /node2: switching\n(.*\n)* {2}node3: switched\n/);
     assertEquals(ending(run), [0, "shop: release 1 is live"]);
@@ -45,7 +45,7 @@ Deno.test("the commands show what changes, and end by saying which release is li
     assertEquals(
       run.out.split("\n").filter((line) => /^ {2}[-+~] /.test(line)).join(""),
       [
-        ...["+ new.txt", "~ services.json", "- old.txt", "~ app", "+ mail", "+ digest"],
+        ...["+ new.txt", "- old.txt", "~ app", "+ mail", "+ digest"],
       ].map((change) => `  ${change}`).join(""),
     );
     assertEquals(ending(run), [0, "shop: dry run, nothing was deployed; release 1 is live"]);

@@ -1,11 +1,14 @@
+import type { SecretVersions } from "../../../secrets/mod.ts";
 import { needsIsolation } from "../../config/mod.ts";
 import { type AppRequest, type DeployPlan, remarkText } from "../../protocol/mod.ts";
 import { holdersOf, releaseOf } from "../../records.ts";
 import { onHolders, place } from "../../placement/mod.ts";
+import { keptPrograms, pinnedOf } from "../../restarts.ts";
+import { stillUnguarded } from "../../rollout/mod.ts";
 import { loginSecrets } from "../../secret_scope.ts";
 import { allExist, redirections } from "../declarations.ts";
 import type { Driver, MasterDependencies } from "../driver.ts";
-import type { ReleaseChecks } from "./release_checks.ts";
+import type { Proposal, ReleaseChecks } from "./release_checks.ts";
 import { lostSecretNotes } from "../secret_versions.ts";
 import { planView } from "../status/mod.ts";
 import { imagePlan } from "./release_image.ts";
@@ -62,8 +65,15 @@ export async function planDeploy(
     isolates: roster.hosts().every(({ isTrusted, isolates }) => !isTrusted || isolates !== false),
     usesEtcd: dependencies.consensus.stateIn !== undefined,
   });
+  const unguarded = stillUnguarded(before, (id) => {
+    const host = roster.host(id);
+    return host && { ...host, report: host.reports.find(({ app }) => app === before.name) };
+  });
+  const { current } = await dependencies.version.read();
   return {
     ...plan,
+    ...current >= 9 && { kept: keptBy(checks, proposal, checked.secrets.versions, request) },
+    ...unguarded.length > 0 && { unguarded },
     hostLoss,
     ...volumeOn && { volumeOn },
     ...await imagePlan(dependencies.secrets, record, application, apps.values()),
@@ -72,4 +82,18 @@ export async function planDeploy(
     warnings: warnings.map(remarkText),
     remarks: { notes, warnings, ...advice },
   };
+}
+
+function keptBy(
+  checks: ReleaseChecks,
+  proposal: Proposal,
+  versions: SecretVersions,
+  { changedSecrets = [] }: AppRequest<"plan">,
+): string[] {
+  const { before, files } = proposal;
+  if (files === undefined) return [];
+  // No secret has the version 0.
+  const secrets = { ...versions, ...Object.fromEntries(changedSecrets.map((name) => [name, 0])) };
+  const release = { ...proposal, files, ...checks.sharedDirectory(proposal, secrets) };
+  return keptPrograms(pinnedOf(before, before.live), { release, secrets });
 }

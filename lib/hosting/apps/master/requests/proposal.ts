@@ -58,6 +58,8 @@ export async function proposalOf(
     notes: [...defaultNotes(written, application, live), ...beginsToWait ? [waitNote] : []],
     approve,
     volumeOn,
+    // A member of 0.8.0 would install and restart everything all the same.
+    ...current >= 9 && !request.restartsAll && { files: request.files },
     ...request.op === "plan" && { assumedSecrets: request.assumedSecrets },
   };
 }

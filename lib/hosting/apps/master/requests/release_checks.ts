@@ -18,6 +18,7 @@ import {
   usesEtcd,
   withIsolationMark,
 } from "../../config/mod.ts";
+import type { ReleaseFiles } from "../../files/mod.ts";
 import { APPS } from "../../limits.ts";
 import { checkVotersIsolate, type ReleaseImages, type Remark } from "../../protocol/mod.ts";
 import {
@@ -29,6 +30,7 @@ import {
   releaseOf,
 } from "../../records.ts";
 import { checkNotReplaced } from "../../redirects.ts";
+import { pinnedOf, sharedDirectory } from "../../restarts.ts";
 import type { VolumePlan } from "../../volumes/mod.ts";
 import {
   checkForwarded,
@@ -52,6 +54,7 @@ import {
 } from "../checks/mod.ts";
 import { checkDeclarations } from "../declarations.ts";
 import type { Driver, MasterDependencies } from "../driver.ts";
+import type { Host } from "../members/mod.ts";
 import { type PinnedSecrets, pinSecrets } from "../secret_versions.ts";
 import {
   checkHosts,
@@ -81,6 +84,8 @@ export interface Proposal extends ReleaseImages {
   readonly approve?: readonly string[] | undefined;
   /** The member that a deploy wants its new volumes on. */
   readonly volumeOn?: string | undefined;
+  /** A deploy's files, if it may share the live release's directory. */
+  readonly files?: ReleaseFiles | undefined;
   /** In a dry run: the secrets that are missing now, but will be stored before the deploy. */
   readonly assumedSecrets?: readonly string[] | undefined;
   /** In a rollback of a project: the versions of secrets that take the place of the live ones. */
@@ -199,6 +204,20 @@ export class ReleaseChecks {
     const adopted = await checkDeclarations(dependencies.queues, application, live);
     const notes = [...checked.notes, ...secrets.notes, ...volumes?.notes ?? []];
     return { ...checked, notes, adopted, secrets, volumes };
+  }
+
+  /** See `sharedDirectory`. A build runs again if its outputs are lost, as after a restore. */
+  sharedDirectory(proposal: Proposal, secrets: SecretVersions): ReturnType<typeof sharedDirectory> {
+    const { before, files } = proposal;
+    const live = pinnedOf(before, before.live);
+    if (live === undefined || files === undefined) return {};
+    const shared = sharedDirectory(live, { release: { ...proposal, files }, secrets });
+    const mayHaveOutputs = ({ isTrusted, isPresent, boot, reports }: Host) => {
+      const { installed = [] } = reports.find(({ app }) => app === before.name) ?? {};
+      return isTrusted && isPresent &&
+        (boot === undefined || installed.includes(live.release.files.id));
+    };
+    return !shared.built || this.#driver.roster.hosts().some(mayHaveOutputs) ? shared : {};
   }
 
   /**

@@ -177,7 +177,9 @@ export class RolloutRequests {
       );
     }
     const to = { release: number, secrets: secrets.versions };
-    const start: Start = { ...origin, kind, to, adopted, migrateOn: volumes?.migrateOn };
+    const pending = origin.pending &&
+      { ...origin.pending, ...this.#checks.sharedDirectory(proposal, secrets.versions) };
+    const start: Start = { ...origin, kind, to, pending, adopted, migrateOn: volumes?.migrateOn };
     return await this.#start(before, lock, async (current) => {
       // A project's deploy can delete unused versions of secrets without changing the record.
       if (this.#dependencies.secrets?.has(before.name, to.secrets) === false) {

@@ -73,6 +73,8 @@ export function rolloutView(
     startedAt,
     endedAt,
     members,
+    ...rollout.kept && { kept: rollout.kept },
+    ...rollout.unguarded && { unguarded: rollout.unguarded },
     failure: failure === null || showsOutput ? failure : { ...failure, output: [] },
     ...hooks && showsOutput && { hooks },
   };
