@@ -60,7 +60,7 @@ async function measureRun(load: HostLoad, ms: number): Promise<BusyHostRow> {
   await using stack = new AsyncDisposableStack();
   const shop = stack.use(await DeployedShop.prepare());
   // The service `parrot` echoes each request.
-  await shop.deploy({ parrot: { command: ["cat"], protocol: "plain" } });
+  await shop.deploy({ parrot: { command: ["cat"], protocol: "plain", minHealthyMs: 0 } });
   const { voters } = shop;
   const client = await voters.connect(voters.addresses.toSpliced(await voters.master(), 1));
   const ours: Store = {

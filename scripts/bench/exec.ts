@@ -22,7 +22,7 @@ export type ExecTimes = Readonly<Record<string, number>>;
 export async function measureExec(rounds: number): Promise<ExecTimes> {
   await using shop = await DeployedShop.prepare();
   await shop.deploy({
-    parrot: { command: ["cat"], protocol: "plain", allow: ["see"] },
+    parrot: { command: ["cat"], protocol: "plain", minHealthyMs: 0, allow: ["see"] },
     report: { command: ["true"], cron: "@yearly" },
   });
   const samples = new Map(COMMANDS.map((command): [string, number[]] => [command, []]));

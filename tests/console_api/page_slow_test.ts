@@ -255,7 +255,7 @@ async function logsIn(browser: Browser): Promise<void> {
   await inFolder(async (folder) => {
     const found = ["--secure", "--makeMasterOnError", "--clusterip", "127.0.0.1:1"];
     const own = ["--myport", "0", "--profile", "local", "--data", `${folder}/ada`, "--http", "0"];
-    const programs = { copy: { command: ["cat"], protocol: "plain" } };
+    const programs = { copy: { command: ["cat"], protocol: "plain", minHealthyMs: 0 } };
     Deno.writeTextFileSync(`${folder}/services.json`, JSON.stringify({ programs }));
     const node = startProgram([...found, ...own, "--services", `${folder}/services.json`]);
     const url = (await node.line(/status page: /)).split(" ").at(-1) as string;

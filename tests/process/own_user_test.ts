@@ -21,7 +21,7 @@ function pageRequest(address: string): string {
 
 Deno.test("muster dev admits other users only with --insecure", NEEDS_ROOT, async () => {
   await inFolder(async (folder) => {
-    const programs = { parrot: { command: ["cat"], protocol: "plain" } };
+    const programs = { parrot: { command: ["cat"], protocol: "plain", minHealthyMs: 0 } };
     Deno.writeTextFileSync(`${folder}/services.json`, JSON.stringify({ name: "shop", programs }));
     for (const flags of [[], ["--insecure"]]) {
       const ports = [freePort(), freePort()];

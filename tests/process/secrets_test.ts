@@ -36,7 +36,7 @@ class Site extends SecuredCluster {
     const command = [Deno.execPath(), "run", "--no-config", "--allow-env", "main.ts"];
     const programs = {
       vault: { command, secrets: ["PASSWORD", "TLS_KEY"], startTimeoutMs: 60_000 },
-      parrot: { command: ["cat"], protocol: "plain" },
+      parrot: { command: ["cat"], protocol: "plain", minHealthyMs: 0 },
     };
     const migrate = ["sh", "-c", 'echo "$PASSWORD"; test -n "$PASSWORD"'];
     const file = JSON.stringify({ name: "shop", migrate, programs });

@@ -29,7 +29,7 @@ const FAMILY = "trap '' TERM; sleep 600 & a=$!; setsid sleep 600 & echo $$ $a $!
 const megabytes = flagNumber("megabytes", 1_024);
 const lab = await NetworkLab.enter();
 await using shop = await DeployedShop.prepare(lab);
-await shop.deploy({ parrot: { command: ["cat"], protocol: "plain" } });
+await shop.deploy({ parrot: { command: ["cat"], protocol: "plain", minHealthyMs: 0 } });
 const { voters } = shop;
 
 function exec(...command: string[]): Deno.ChildProcess {

@@ -31,11 +31,12 @@ const APPLICATIONS = {
     answer: {
       command: ["sh", "-c", 'while read -r n; do echo "call $n." >&2; echo $n; done'],
       protocol: "plain",
+      minHealthyMs: 0,
     },
   },
   noisy: {
     lines: { ...DAEMON, command: ["yes", "a short line"], workers: 4 },
-    errors: { command: ["sh", "-c", "yes failed >&2"], protocol: "plain" },
+    errors: { command: ["sh", "-c", "yes failed >&2"], protocol: "plain", minHealthyMs: 0 },
     stray: { command: ["sh", "-c", `echo '{"type":"ready"}'; exec yes stray text`] },
     messages: { command: `echo '{"type":"ready"}'; exec yes '{"type":"log","message":"again"}'` },
     unbroken: { ...DAEMON, command: "tr '\\0' x < /dev/zero" },

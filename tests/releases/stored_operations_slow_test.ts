@@ -19,7 +19,7 @@ function shop(more = {}) {
     secrets: "*",
     volumes: { files: { path: "files" } },
     programs: {
-      count: { command: count, protocol: "plain", replace: "stop-first", ...more },
+      count: { command: count, protocol: "plain", minHealthyMs: 0, replace: "stop-first", ...more },
       report: { command: 'echo "report of $(cat files/n)."', cron: "0 3 1 1 *" },
     },
     queues: { counts: { to: "count" } },

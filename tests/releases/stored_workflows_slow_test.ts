@@ -118,7 +118,14 @@ async function writeShop(directory: string, version: string): Promise<void> {
     JSON.stringify({
       name: "shop",
       build: "printf + > built",
-      programs: { answer: { command: ["sh", "-c", answer], protocol: "plain", secrets: ["KEY"] } },
+      programs: {
+        answer: {
+          command: ["sh", "-c", answer],
+          protocol: "plain",
+          minHealthyMs: 0,
+          secrets: ["KEY"],
+        },
+      },
       queues: { mail: { to: "answer" } },
       schedules: { digest: { cron: "0 3 1 1 *", queue: "mail" } },
     }),

@@ -57,6 +57,8 @@ export const DAEMON_STOP_MS = 15_000;
  * to a database and serve some requests, and three members still take only half a minute.
  */
 export const MIN_HEALTHY_MS = 10_000;
+/** Milliseconds up to which a slow start lengthens that default: a slow program also fails late. */
+export const LONGEST_WATCH_MS = 120_000;
 /** Milliseconds of the longest `minHealthyMs`: a reload must fit the longest call timeout. */
 export const MIN_HEALTHY_MAX_MS = 1_800_000;
 /** Characters of text in one `logs` reply: it fits a frame even if all are escaped. */

@@ -73,8 +73,7 @@ export interface ProgramOptions extends ServiceFeatures {
    */
   hungAfterMs?: Millis;
   /**
-   * Milliseconds that a new version must stay up for a reload to succeed. Default: 10,000 for a web
-   * program or a daemon, otherwise 0.
+   * Milliseconds that a new version must stay up for a reload to succeed. Default: for a web program or a daemon, as long as it took to start, from 10,000 to 120,000. Otherwise 0.
    */
   minHealthyMs?: Millis;
   /**
@@ -211,6 +210,8 @@ export interface ProgramPlan {
   readonly namedPrograms?: readonly string[];
   /** How long a new version must stay up in a reload. Default: 0. */
   readonly minHealthyMs?: Millis;
+  /** Without a given `minHealthyMs`: a trial lasts as long as the start took, within this range. */
+  readonly watchMs?: readonly [Millis, Millis];
   /** Set if two versions of it must never run at the same time on a member. */
   readonly replace?: "stop-first";
   /** How its workers are supervised. */

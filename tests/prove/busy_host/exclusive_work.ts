@@ -61,7 +61,12 @@ export class ExclusiveWork implements AsyncDisposable {
     for (const program of Object.keys(PROGRAMS)) Deno.writeTextFileSync(this.#log(program), "");
     await shop.deploy({
       singleton: { command: this.#command("singleton"), protocol: "none", singleton: true },
-      replica: { command: this.#command("replica"), protocol: "plain", replicas: REPLICAS },
+      replica: {
+        command: this.#command("replica"),
+        protocol: "plain",
+        minHealthyMs: 0,
+        replicas: REPLICAS,
+      },
     });
     const run = ["run", "--on-master", "--", ...this.#command("onMaster")];
     for (const [index, address] of shop.voters.addresses.entries()) {

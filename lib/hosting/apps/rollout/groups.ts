@@ -169,8 +169,9 @@ function obstacleOf(
   return unproven(`no member has kept it running within ${Math.round(limitMs / 1_000)} s`);
 }
 
-function trialOf({ plan: { minHealthyMs = 0, http } }: AppProgram): Millis {
-  return Math.max(minHealthyMs, http === undefined ? GROUP_TRIAL_MS : GROUP_WEB_TRIAL_MS);
+function trialOf({ plan: { minHealthyMs = 0, watchMs, http } }: AppProgram): Millis {
+  const ownMs = watchMs?.[0] ?? minHealthyMs;
+  return Math.max(ownMs, http === undefined ? GROUP_TRIAL_MS : GROUP_WEB_TRIAL_MS);
 }
 
 /** A member that already ran the release may have restarted a worker long ago. */

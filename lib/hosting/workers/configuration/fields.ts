@@ -818,7 +818,8 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
   },
   minHealthyMs: {
     ...milliseconds(0, MIN_HEALTHY_MAX_MS),
-    description: "How long a new version must stay up on a member before it counts as working.",
+    description: "How long a new version must stay up on a member before it counts as working. " +
+      "Without it, a deploy watches for as long as the start took, from 10 s to 2 minutes.",
     default: 0,
     defaultFor: { daemon: MIN_HEALTHY_MS, web: MIN_HEALTHY_MS },
     flag: "--min-healthy",

@@ -1,6 +1,7 @@
 import { splitAssignments } from "../../../base/core/mod.ts";
 import { readFeatures } from "../../../messaging/middleware/mod.ts";
 import { isSystemService, type ServiceFeatures } from "../../../base/rpc/mod.ts";
+import { LONGEST_WATCH_MS, MIN_HEALTHY_MS } from "../limits.ts";
 import type { ProgramPlan } from "../program_options.ts";
 import type { SupervisionOptions } from "../supervision/mod.ts";
 import { checkAdmission } from "./admission_rules.ts";
@@ -70,6 +71,8 @@ export function planOf(
     : splitAssignments(words);
   const services = servicesOf(name, fields, kind);
   const minHealthyMs = site ? 0 : fields.value("minHealthyMs", kind);
+  const isWatched = !site && fields.given.minHealthyMs === undefined &&
+    (isApplication || kind !== undefined);
   return {
     name,
     command,
@@ -86,6 +89,7 @@ export function planOf(
     ...tcp && { tcp: structuredClone(tcp) },
     ...ports && { ports },
     ...minHealthyMs > 0 && { minHealthyMs },
+    ...isWatched && { watchMs: [MIN_HEALTHY_MS, LONGEST_WATCH_MS] },
     ...replace === "stop-first" && { replace },
     ...singleton && { isSingleton: true, group: name, replace: "stop-first" },
     ...check && { check: commandWords(check) },

@@ -57,9 +57,10 @@ function canKeepWorkers(before: ProgramPlan, after: ProgramPlan): boolean {
 
 /** A comparable string of those settings of a node's own program whose change requires new workers. */
 function essenceOf(
-  { after: _after, minHealthyMs: _minHealthyMs, override: _override, env, supervision, ...plan }:
-    ProgramPlan,
+  { env, supervision, ...all }: ProgramPlan,
 ): string {
+  const { after: _after, minHealthyMs: _least, watchMs: _watch, override: _override, ...plan } =
+    all;
   const { workers: _workers, ...kept } = supervision;
   return JSON.stringify([plan, Object.entries(env).toSorted(), kept]);
 }

@@ -11,6 +11,7 @@ export interface Version {
     readonly group: string | undefined;
     readonly replace?: "stop-first";
     readonly minHealthyMs?: Millis;
+    readonly watchMs?: readonly [Millis, Millis];
     readonly http?: { readonly port: number };
     readonly tcp?: { readonly port: number };
     readonly supervision: Pick<SupervisionOptions, "protocol" | "isRelayed" | "checkRestartMs">;
@@ -62,8 +63,18 @@ export type SwitchInput<V> =
   /** A new version's worker has crashed, or the switch was cancelled. */
   | { type: "failed"; failure: Failure };
 
+/** Lasts `durationMs`, or as long as the start of a `watched` version took, within its `watchMs`. */
+export interface Pause<V> {
+  /** Tells it from a step. */
+  type: "wait";
+  /** The least time. */
+  durationMs: Millis;
+  /** The versions on trial. */
+  watched?: readonly V[];
+}
+
 /** A step, or a pause. It waits for the earlier steps of its stage on the versions in `after`. */
-export type Task<V> = (Step<V> | { type: "wait"; durationMs: Millis }) & { after?: readonly V[] };
+export type Task<V> = (Step<V> | Pause<V>) & { after?: readonly V[] };
 
 /** What a policy makes of one switch. */
 export interface Procedure<V> {

@@ -17,7 +17,7 @@ export function withTrial<V extends Version>(
   const tried = fresh.filter(({ idle }) => idle === undefined && proof !== "none");
   const watched = proof === "health" ? tried : [];
   const trialsMs = watched.flatMap((version) => [
-    version.plan.minHealthyMs ?? 0,
+    version.plan.watchMs?.[0] ?? version.plan.minHealthyMs ?? 0,
     isExclusive(version) || (late.includes(version) && servesCalls(version)) ? TRIAL_MS : 0,
   ]);
   const suspended = outgoing.filter((one) => late.some((each) => blockersOf(each).includes(one)));
@@ -32,7 +32,7 @@ export function withTrial<V extends Version>(
     old.length > 0 ? takeOver : [],
     dependentsFirst("suspend", suspended),
     ...oneByOne("start", late),
-    pause(Math.max(0, ...trialsMs)),
+    pause(Math.max(0, ...trialsMs), watched),
     // The periodic checks take longer to notice a hung server.
     oneByOne("check", watched).flat(),
     [{ type: "commit" }, { type: "hold", versions: [] }],
@@ -169,8 +169,8 @@ function success<V extends Version>(fresh: readonly V[]): Task<V> {
   return { type: "verdict", outcome: { result: "switched", untried } };
 }
 
-function pause(durationMs: number): Task<never>[] {
-  return durationMs > 0 ? [{ type: "wait", durationMs }] : [];
+function pause<V>(durationMs: number, watched: readonly V[] = []): Task<V>[] {
+  return durationMs > 0 ? [{ type: "wait", durationMs, watched }] : [];
 }
 
 /** One stage for each version. */

@@ -1,6 +1,6 @@
 import type { Machine, Millis } from "../../../base/core/mod.ts";
 import { CHECK_INTERVAL_MS, FAILED_CHECKS } from "../supervision/mod.ts";
-import type { Failure, Procedure, Step, SwitchInput, Task, Version } from "./interface.ts";
+import type { Failure, Pause, Procedure, Step, SwitchInput, Task, Version } from "./interface.ts";
 import { dependentsFirst, oneByOne } from "./policies.ts";
 
 /** Runs one switch. See `mod.ts`. */
@@ -10,6 +10,8 @@ export class Switch<V extends Version> implements Machine<SwitchInput<V>, Step<V
   #stages: Set<Task<V>>[];
   /** The tasks that have begun, in that order, each with the time at which it ends by itself. */
   readonly #begun = new Map<Task<V>, Millis>();
+  /** When the start of each version began, and ended. */
+  readonly #starts = new Map<V, { readonly from: Millis; to: Millis }>();
   readonly #down: Failure[] = [];
   #failedChecks = 0;
   #phase: "trial" | "committed" | "reverting" = "trial";
@@ -22,7 +24,7 @@ export class Switch<V extends Version> implements Machine<SwitchInput<V>, Step<V
 
   handle(now: Millis, input: SwitchInput<V>): Step<V>[] {
     if (input.type === "failed") this.#fail(input.failure);
-    else if (input.type === "done") this.#done(input.step, input.failure);
+    else if (input.type === "done") this.#done(now, input.step, input.failure);
     else if (now >= (this.nextDeadline() ?? Infinity)) this.#stages.shift();
     while (this.#stages[0]?.size === 0) this.#stages.shift();
     const due = [...this.#stages[0] ?? []].filter((task, at, stage) =>
@@ -30,7 +32,8 @@ export class Switch<V extends Version> implements Machine<SwitchInput<V>, Step<V
       !stage.slice(0, at).some((each) => "version" in each && task.after?.includes(each.version))
     );
     for (const task of due) {
-      this.#begun.set(task, task.type === "wait" ? now + task.durationMs : Infinity);
+      this.#begun.set(task, task.type === "wait" ? now + this.#durationOf(task) : Infinity);
+      if (task.type === "start") this.#starts.set(task.version, { from: now, to: now });
       if (task.type === "commit") this.#phase = "committed";
     }
     return due.filter((task) => task.type !== "wait");
@@ -42,7 +45,17 @@ export class Switch<V extends Version> implements Machine<SwitchInput<V>, Step<V
     return task?.type === "wait" ? this.#begun.get(task) : undefined;
   }
 
-  #done(step: Step<V>, failure: Failure | undefined): void {
+  #durationOf({ durationMs, watched = [] }: Pause<V>): Millis {
+    const watchesMs = watched.map((version) => {
+      const { from = 0, to = 0 } = this.#starts.get(version) ?? {};
+      return Math.min(to - from, version.plan.watchMs?.[1] ?? 0);
+    });
+    return Math.max(durationMs, ...watchesMs);
+  }
+
+  #done(now: Millis, step: Step<V>, failure: Failure | undefined): void {
+    const start = step.type === "start" ? this.#starts.get(step.version) : undefined;
+    if (start !== undefined) start.to = now;
     if (!this.#stages[0]?.delete(step) || failure === undefined) return;
     if (this.#phase === "reverting") this.#down.push(failure);
     else if (step.type === "check" && ++this.#failedChecks < FAILED_CHECKS) {

@@ -51,7 +51,7 @@ for (const isolates of [true, false]) {
       host.write(".config/muster.contexts.json", JSON.stringify({ token: host.token }));
       await host.muster("secret set blog KEY", "hunter2222");
       const command = `touch posts/draft ${host.folder}/blog.tmp; echo up >&2; cat; exit`;
-      const posts = { command, protocol: "plain", secrets: ["KEY"] };
+      const posts = { command, protocol: "plain", minHealthyMs: 0, secrets: ["KEY"] };
       const volumes = { posts: { path: "posts", perMember: true } };
       await host.deploy("blog", { volumes, programs: { posts } });
       await host.shown("logs blog/posts", / (up)$/m);

@@ -137,7 +137,7 @@ Deno.test(
             singleton: true,
             minHealthyMs: 0,
           },
-          mirror: { command: "cat", protocol: "plain" },
+          mirror: { command: "cat", protocol: "plain", minHealthyMs: 0 },
           caller: { command: "caller", allow: ["call:mirror"] },
           nightly: {
             command: ["sh", "-c", "echo cron $ENTERED $(id -u)"],
@@ -168,7 +168,7 @@ Deno.test(
             volumes: { files: { path: "files" } },
             install: ["busybox", "cp", "/proc/self/environ", "variables"],
             migrate: ["busybox", "cp", "variables", "files/"],
-            programs: { shop: { command: ["busybox", "cat"], protocol: "plain" } },
+            programs: { shop: { command: ["busybox", "cat"], protocol: "plain", minHealthyMs: 0 } },
           });
           assertMatch(await host.muster("call shop 42"), /42/);
           const variables = Deno.readTextFileSync(

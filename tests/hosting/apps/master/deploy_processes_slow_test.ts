@@ -61,7 +61,9 @@ class Hosts implements AsyncDisposable {
 
   async deploy(version: string, more: object = {}, from = "shop"): ReturnType<Hosts["muster"]> {
     const directory = `${this.#folder}/${from}`;
-    const programs = { answer: { command: ["sh", "-c", ANSWER], protocol: "plain" } };
+    const programs = {
+      answer: { command: ["sh", "-c", ANSWER], protocol: "plain", minHealthyMs: 0 },
+    };
     const hooks = {
       install: "echo + > installed",
       build: "[ -e built ] || cp installed built",
@@ -282,7 +284,9 @@ Deno.test("a volume moves with all that its files have, on the etcd backend if t
     }
     const on = (host: string, migrate: string) => ({
       volumes: { files: { path: "storage" } },
-      programs: { answer: { command: ["sh", "-c", ANSWER], protocol: "plain", on: { host } } },
+      programs: {
+        answer: { command: ["sh", "-c", ANSWER], protocol: "plain", minHealthyMs: 0, on: { host } },
+      },
       build: "cp installed built; mkdir storage; touch storage/discarded",
       migrate: `set -e; ${migrate}`,
     });
@@ -423,7 +427,12 @@ Deno.test("a replica survives a drain and a kill, on the etcd backend if there i
     );
     for (const name of ["ada", "bob", "cyd"]) await hosts.start(name);
     if (etcd === undefined) await hosts.nodes.get("ada")?.voters(3);
-    const answer = { command: ["sh", "-c", ANSWER], protocol: "plain", replicas: 1 };
+    const answer = {
+      command: ["sh", "-c", ANSWER],
+      protocol: "plain",
+      minHealthyMs: 0,
+      replicas: 1,
+    };
     const members = async () =>
       JSON.parse(assertDone(await hosts.muster("ps", "--json"))).programs
         .map(({ member }: { member: { name: string } }) => member.name);

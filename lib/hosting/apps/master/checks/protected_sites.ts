@@ -48,19 +48,15 @@ export function checkPublicPaths(application: Application): void {
   }
 }
 
-/** What the operator must know if `next` adds or removes a guard. */
+/** What the operator must know if `next` removes a guard, or adds a password that programs have. */
 export function protectionNotes(live: Application | undefined, next: Application): string[] {
   if (live === undefined) return [];
   const removed = lossesBetween(live, next)
     .map(({ name, guard }) => `A URL of ${name} no longer ${GUARDS[guard]} in this release`);
-  const added = lossesBetween(next, live).map(({ name, guard, isPublic }) =>
-    `A URL of ${name} ${isPublic ? "stays public" : `lacks "${guard}"`} on each member until ` +
-    "that has this release, even if it is away"
-  );
   const exposed = [...secretsOf(next)].filter((name) => isSharedSecret(live, name)).map((name) =>
     `The live release gives ${name} to its programs: set new passwords after this deploy`
   );
-  return [...new Set([...removed, ...added, ...exposed])];
+  return [...new Set([...removed, ...exposed])];
 }
 
 /**

@@ -39,7 +39,7 @@ Deno.test("a deploy says when a path gains or loses its password, whichever prog
   });
   assertEquals(protectionNotes(others, others), []);
   const added = protectionNotes(fileOf({ web }, { secrets: "*" }), guarded);
-  assertMatch(added.join(), /shop\/admin stays public.*gives STAFF to its programs/);
+  assertMatch(added.join(), /gives STAFF to its programs/);
 });
 
 // An environment, such as staging, is usually meant to be protected as a whole.
