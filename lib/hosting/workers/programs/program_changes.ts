@@ -1,4 +1,4 @@
-import { jsonEquals } from "../../../cluster/state/store/mod.ts";
+import { isDeepStrictEqual } from "node:util";
 import type { ProgramPlan } from "../program_options.ts";
 import { secretsOf } from "./program_secrets.ts";
 
@@ -49,10 +49,8 @@ function canKeepWorkers(before: ProgramPlan, after: ProgramPlan): boolean {
   if (after.identity === undefined) return essenceOf(before) === essenceOf(after);
   // It would go on waiting for versions that the cluster may have deleted.
   if (before.secrets !== after.secrets && before.secrets && !secretsOf(before)?.held) return false;
-  const seenBy = (
-    { identity = null, fileEnv = {}, copy }: ProgramPlan,
-  ) => [identity, fileEnv, copy?.id ?? null];
-  return jsonEquals(seenBy(before), seenBy(after));
+  const seenBy = ({ identity, fileEnv, copy }: ProgramPlan) => [identity, fileEnv, copy?.id];
+  return isDeepStrictEqual(seenBy(before), seenBy(after));
 }
 
 /** A comparable string of those settings of a node's own program whose change requires new workers. */
