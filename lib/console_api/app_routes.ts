@@ -1,5 +1,5 @@
 import type { Hono } from "npm:hono@5.0.3/tiny";
-import { APPLICATIONS, APPS_SERVICE } from "../hosting/apps/protocol/mod.ts";
+import { APPLICATIONS, APPS_SERVICE, wholeList } from "../hosting/apps/protocol/mod.ts";
 import { type Clock, ClusterError, isJsonObject, type Json } from "../base/core/mod.ts";
 import { jsonAnswer } from "./answers.ts";
 import type { WithCaller } from "./key_routes.ts";
@@ -17,14 +17,9 @@ export function addAppRoutes(app: Hono<WithCaller>, clock: Clock): void {
       }
       const body = APPLICATIONS.parse(requestOf(op, req.param(), fields)) as Json;
       const { client, timeoutMs, traceparent } = caller;
-      const call = {
-        service: APPS_SERVICE,
-        body,
-        timeoutMs,
-        traceparent,
-        signal: req.raw.signal,
-      };
-      return jsonAnswer(await client.call(call));
+      const send = (service: string, body: Json) =>
+        client.call({ service, body, timeoutMs, traceparent, signal: req.raw.signal });
+      return jsonAnswer(await (op === "list" ? wholeList(send) : send(APPS_SERVICE, body)));
     });
   }
 }

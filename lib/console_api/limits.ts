@@ -45,7 +45,7 @@ export const HISTORY_MEMBER_MS = 200;
 /** Queues with a history: together they take a few megabytes. */
 export const HISTORY_QUEUES = 256;
 /** Applications with a history: as many as a cluster can have. */
-export const HISTORY_APPS = 64;
+export const HISTORY_APPS = 500;
 /** Log lines or errors in one reply: a worker's current and previous run. */
 export const REPLY_LINES = 400;
 /** Events in a job's report: a full batch of children, and what led to it. */

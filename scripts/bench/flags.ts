@@ -7,6 +7,7 @@ export const SECTIONS = [
     "matrix",
     "commands",
     "deploy",
+    "apps",
     "calls",
     "workers",
     "programs",
@@ -89,6 +90,7 @@ Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--
   matrix   each operation through each interface at four sizes, against etcd, NATS and BullMQ
   commands kv get and kv list of 50,000 keys, as installed, against etcdctl (needs unshare)
   deploy   20,000 files, then unchanged and with one changed, against rsync and an empty deploy
+  apps     an idle node and one more deploy with 500 applications, against 5 (needs BusyBox)
   calls    calls between two processes, against the faster of two minimal TCP echo servers
   workers  calls through one worker in Python, Node and Go, against the same program on a bare pipe
   programs the cost of supervised programs and their restart time, against supervisord

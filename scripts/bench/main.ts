@@ -20,6 +20,7 @@ import { type BenchFlags, COMPARED_SECTIONS, HELP, readFlags } from "./flags.ts"
 import { measureIdle, measureStarts } from "./idle.ts";
 import { historyTable, measureHistory } from "./history.ts";
 import { hostsTable, measureHosts } from "./hosts/mod.ts";
+import { manyAppsTable, measureManyApps } from "./many_apps.ts";
 import { imagesTable, measureImages } from "./images.ts";
 import { isolationTable, measureIsolation } from "./isolation.ts";
 import { measureMatrix } from "./matrix/mod.ts";
@@ -121,6 +122,7 @@ async function measureBesideOthers(flags: BenchFlags, report: Report): Promise<v
   if (sections.has("restores")) report("restores", await measureRestores(), restoresTable);
   if (sections.has("exec")) report("exec", await measureExec(rounds), execTable);
   if (sections.has("isolation")) report("isolation", await measureIsolation(flags), isolationTable);
+  if (sections.has("apps")) report("apps", await measureManyApps(flags.rounds), manyAppsTable);
   if (sections.has("images")) report("images", await measureImages(flags), imagesTable);
   if (sections.has("backups")) report("backups", await measureBackups(rounds), backupsTable);
   if (sections.has("standby")) report("standby", await measureStandby(rounds), standbyTable);

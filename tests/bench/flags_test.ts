@@ -54,11 +54,11 @@ Deno.test("what makes no sense is told in one line", () => {
   const table: [args: string[], fault: string][] = [
     [
       ["--only", "reads"],
-      "--only reads: one of matrix, commands, deploy, calls, workers, programs, secured, start, idle, writes, slow-disk, busy-host, engines, queues, workflows, transactions, proxy, slow-line, static, hosts, postgres, pgbench, restores, exec, isolation, images, backups, standby, logs, history, dev, xatmi, direct, commits, bundle is meant",
+      "--only reads: one of matrix, commands, deploy, apps, calls, workers, programs, secured, start, idle, writes, slow-disk, busy-host, engines, queues, workflows, transactions, proxy, slow-line, static, hosts, postgres, pgbench, restores, exec, isolation, images, backups, standby, logs, history, dev, xatmi, direct, commits, bundle is meant",
     ],
     [
       ["--only", "calls,"],
-      "--only : one of matrix, commands, deploy, calls, workers, programs, secured, start, idle, writes, slow-disk, busy-host, engines, queues, workflows, transactions, proxy, slow-line, static, hosts, postgres, pgbench, restores, exec, isolation, images, backups, standby, logs, history, dev, xatmi, direct, commits, bundle is meant",
+      "--only : one of matrix, commands, deploy, apps, calls, workers, programs, secured, start, idle, writes, slow-disk, busy-host, engines, queues, workflows, transactions, proxy, slow-line, static, hosts, postgres, pgbench, restores, exec, isolation, images, backups, standby, logs, history, dev, xatmi, direct, commits, bundle is meant",
     ],
     [["--sizes", "1MB"], "--sizes 1MB: one of 100B, 5kB, 50kB, 400kB is meant"],
     [["--seconds", "0"], "--seconds 0: a number above 0 is meant"],

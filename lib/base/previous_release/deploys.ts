@@ -49,3 +49,6 @@ export function withVersionMarks<Stored extends Application>(application: Stored
     .map(([name, program]) => [name, { ...program, ...added }]);
   return { ...application, programs: Object.fromEntries(programs) };
 }
+
+/** The applications that a master and a member of 0.8.0 can have. */
+export const PREVIOUS_APPS = 64;

@@ -22,6 +22,7 @@ export {
   ACCEPTS_NEEDS_RESTART,
   KNOWS_CHOICES,
   MOVE_NEEDS_UPGRADE,
+  PREVIOUS_APPS,
   REFUSES_REFERENCES,
   withVersionMarks,
 } from "./deploys.ts";

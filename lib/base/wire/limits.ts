@@ -14,3 +14,5 @@ export const SMALL_FIELDS_BYTES = 8_192;
 export const TYPE_CHARACTERS = 64;
 /** Bytes of members per page, excluding guests: with them the reply still fits a frame. */
 export const MEMBERS_PAGE_BYTES = 524_288;
+/** Samples of metrics that travel with their names and labels: about 100 bytes each. */
+export const PLAIN_SAMPLES = 8_192;

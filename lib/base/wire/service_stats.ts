@@ -1,4 +1,11 @@
-import { isJsonObject, type JsonObject, type LatencyCounts, type NodeId } from "../core/mod.ts";
+import {
+  isJsonObject,
+  type Json,
+  type JsonObject,
+  type LatencyCounts,
+  type NodeId,
+} from "../core/mod.ts";
+import { PLAIN_SAMPLES } from "./limits.ts";
 
 /** How a direct call travels: over a Unix socket, or through shared memory. */
 export type DirectPathName = "socket" | "mailbox";
@@ -91,18 +98,42 @@ export interface MemberMetrics {
   readonly samples: readonly MetricSample[];
 }
 
-/** Parses a `muster.metrics` reply, skipping malformed samples. */
-export function readMemberMetrics(answer: unknown): MemberMetrics {
-  const { version, uptimeMs, metrics } = isJsonObject(answer) ? answer : {};
+/**
+ * The samples of a `muster.metrics` reply, each as `[name, value, labels]`. So that very many still
+ * fit a frame, their names and labels are then indexes into `shared`.
+ */
+export function packSamples(metrics: Json[][]): JsonObject {
+  if (metrics.length <= PLAIN_SAMPLES) return { metrics };
+  const indexes = new Map<string, number>();
+  const indexOf = (part: Json) => {
+    const text = JSON.stringify(part);
+    return indexes.get(text) ?? indexes.set(text, indexes.size).size - 1;
+  };
   return {
-    version: typeof version === "string" ? version : null,
-    uptimeMs: count(uptimeMs),
-    samples: Array.isArray(metrics) ? metrics.flatMap(readSample) : [],
+    metrics: metrics.map((
+      [name = "", value = 0, labels = {}],
+    ) => [indexOf(name), value, indexOf(labels)]),
+    shared: [...indexes.keys()].map((text) => JSON.parse(text)),
   };
 }
 
-function readSample(sample: unknown): MetricSample[] {
-  const [name, told, labels] = Array.isArray(sample) ? sample : [];
+/** Parses a `muster.metrics` reply, skipping malformed samples. */
+export function readMemberMetrics(answer: unknown): MemberMetrics {
+  const { version, uptimeMs, metrics, shared } = isJsonObject(answer) ? answer : {};
+  const parts = Array.isArray(shared) ? shared : [];
+  const partAt = (part: unknown) => typeof part === "number" ? parts[part] : part;
+  const read = (sample: unknown) => {
+    const [name, told, labels] = Array.isArray(sample) ? sample : [];
+    return readSample(partAt(name), told, partAt(labels));
+  };
+  return {
+    version: typeof version === "string" ? version : null,
+    uptimeMs: count(uptimeMs),
+    samples: Array.isArray(metrics) ? metrics.flatMap(read) : [],
+  };
+}
+
+function readSample(name: unknown, told: unknown, labels: unknown): MetricSample[] {
   const value = isJsonObject(told) && Array.isArray(told["counts"])
     ? { sumMs: count(told["sumMs"]), counts: told["counts"] }
     : told;

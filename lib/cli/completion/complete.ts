@@ -12,7 +12,7 @@ import { commandWords, flagWords, type Word } from "./known_words.ts";
 import { type LastWord, readTyped } from "./typed_words.ts";
 import type { WordKind } from "./usage_places.ts";
 import { type JsonObject, LIST_ENTRIES, readListing } from "../../base/core/mod.ts";
-import { APPLICATIONS, type AppView, DEPLOYS_TAG } from "../../hosting/apps/protocol/mod.ts";
+import { type AppView, DEPLOYS_TAG, wholeList } from "../../hosting/apps/protocol/mod.ts";
 import { QUEUE_SERVICE } from "../../messaging/queues/protocol/mod.ts";
 import type { MemberView } from "../../base/wire/mod.ts";
 import { askState } from "../../messaging/client/mod.ts";
@@ -209,8 +209,7 @@ async function membersOf({ ask }: ClusterAccess): Promise<readonly MemberView[]>
 async function deployedApps(
   { client, timeoutMs }: Pick<ClusterAccess, "client" | "timeoutMs">,
 ): Promise<readonly AppView[]> {
-  const { apps } = await APPLICATIONS.call(
-    { op: "list" },
+  const { apps } = await wholeList(
     (service, body) => client.call({ service, body, timeoutMs }),
   );
   return apps;

@@ -1,5 +1,5 @@
 import { copyStatus, copyText } from "../../hosting/apps/copies/mod.ts";
-import { APPLICATIONS, type AppView } from "../../hosting/apps/protocol/mod.ts";
+import { type AppView, wholeList } from "../../hosting/apps/protocol/mod.ts";
 import { clusterPrograms } from "../../messaging/client/surveys/mod.ts";
 import { stopObstacle } from "../../base/wire/mod.ts";
 import type { ClusterAccess } from "../access/with_client.ts";
@@ -27,8 +27,7 @@ export async function failoverObstacles(access: ClusterAccess): Promise<string[]
 }
 
 async function deployedApps({ client, timeoutMs }: ClusterAccess): Promise<readonly AppView[]> {
-  const { apps } = await APPLICATIONS.call(
-    { op: "list" },
+  const { apps } = await wholeList(
     (service, body) => client.call({ service, body, timeoutMs }),
   );
   return apps;

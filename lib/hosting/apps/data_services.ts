@@ -82,14 +82,14 @@ export const VOLUME_SHAPES = { id, marker, owner, path, place };
 export const VOLUMES_SERVICE = tableService("muster.apps-volumes", { from: "voter" }, {
   /**
    * Lists the copies in the data directory, and the mounts in `sources` that exist. It waits up to
-   * `waitMs` for those, and with `counts` for fresh sizes.
+   * `waitMs` for those, and with `counts` for fresh sizes. With `app`, it lists only that one's.
    */
   "inventory": {
     request: object({
       sources: array(object({ ...place, source: path }), LISTED_COPIES),
       waitMs: integer(0, VOLUME_CALL_MS),
       counts: boolean,
-    }),
+    }, { app: place.app }),
     reply: reply<Inventory>(),
   },
   /** Makes an empty copy. */

@@ -1,11 +1,15 @@
 /** The bounds of deploys, each with its unit and rationale. */
 
 /** Applications in a cluster. Every member that accepts deploys reports on each. */
-export const APPS = 64;
-/** Bytes of all records when a deploy starts. etcd stores them in one value, of at most 1.5 MiB. */
-export const APP_TABLE_BYTES = 1_000_000;
-/** Bytes of the records with only their live releases: the rest fits the largest new release. */
-export const LIVE_RELEASES_BYTES = 900_000;
+export const APPS = 500;
+/** Bytes of all records when a deploy starts: five releases of each Compose service. */
+export const APP_TABLE_BYTES = 16_000_000;
+/** The same with the etcd backend, which stores them in one value, of at most 1.5 MiB. */
+export const SMALL_TABLE_BYTES = 1_000_000;
+/** Bytes of those that the live releases leave free: enough for the largest new release. */
+export const NEW_RELEASE_BYTES = 100_000;
+/** Bytes of assignments in one reply to a member: with the stamp and the names, they fit a frame. */
+export const SYNC_PAGE_BYTES = 786_432;
 /** Bytes that a deploy leaves free for its rollout: the members, and three times the output. */
 export const ROLLOUT_BYTES = 32_768;
 /** Releases to roll back to, including the live one. Each takes a directory on every member. */
@@ -45,6 +49,8 @@ export const REPLICA_READY_MS = 1_000;
 export const PLACEMENT_POLL_MS = 500;
 /** Milliseconds between checks of time limits, which are all much longer. */
 export const DEPLOY_TICK_MS = 1_000;
+/** Milliseconds between checks that a volume in use is still on the disk: each reads its marker. */
+export const VOLUME_CHECK_MS = 10_000;
 /** Milliseconds for one request to the master, or to the queues: it covers an election. */
 export const DEPLOY_CALL_MS = 10_000;
 /** Milliseconds before `exec` or a pull asks the master again: short, so failover costs little. */
@@ -87,7 +93,7 @@ export const QUEUE_SURVEY_MS = 5_000;
 export const CRON_SWEEP_MS = 60_000;
 /** Cron queues of an application without `admin`: those of a previous, live and new release. */
 export const CRON_QUEUES = 192;
-/** Programs that a token without `admin` may add to its grant: a quarter of what a node runs. */
+/** Programs that a token without `admin` may add to its grant: a quarter of what a file may have. */
 export const UNGRANTED_PROGRAMS = 16;
 /** Lost secrets that one note names: about two lines. */
 export const NAMED_SECRETS = 10;
@@ -124,8 +130,8 @@ export const FORMER_ADDRESSES = 100;
 
 // The bounds of requests to members, which every node checks: see `data_services.ts`.
 
-/** Copies that a member lists: those of 64 applications with 16 volumes each. */
-export const LISTED_COPIES = 1_024;
+/** Copies that a member lists: four for each application, and they fit a frame. */
+export const LISTED_COPIES = 2_048;
 /** Milliseconds for a member's or a mount's answer about volumes: two fit in 10 s. */
 export const VOLUME_CALL_MS = 4_000;
 /** Characters of a round's error that are reported: a path, a reason and a remedy. */

@@ -372,8 +372,10 @@ export function afterFailure(record: AppRecord, rollout: Rollout, wallTime: numb
 
 /** The release of a target, which may still be pending. */
 export function releaseOf(record: AppRecord, target: Target | null): Release | undefined {
-  return [rolloutOf(record)?.pending, ...record.releases]
-    .find((release) => release !== undefined && release.number === target?.release);
+  if (target === null) return undefined;
+  const pending = rolloutOf(record)?.pending;
+  if (pending?.number === target.release) return pending;
+  return record.releases.find(({ number }) => number === target.release);
 }
 
 /** The committed placement of a target, in which its programs follow their volumes. */
@@ -405,7 +407,8 @@ export function holdersOf(
   { volumes = {} }: Pick<AppRecord, "volumes">,
   application: Application | undefined,
 ): NamedMember[] {
-  const all = Object.keys(application?.volumes ?? {}).flatMap((name) => {
+  if (application?.volumes === undefined) return [];
+  const all = Object.keys(application.volumes).flatMap((name) => {
     const { copies, holder = [] } = volumes[name] ?? {};
     return copies?.placed[0] ? copies.placed.map(({ member }) => member) : holder;
   });

@@ -38,7 +38,10 @@ export function targetOf(program: string, project: string | undefined, apps: Rec
 /** What the proxy of a member that runs these applications needs of the redirects. */
 export function routeRedirects(running: readonly AppRecord[], apps: Records): RouteRedirect[] {
   const projects = new Set(running.flatMap(({ project }) => project ?? []));
-  return [...projects].flatMap((project) =>
+  const redirecting = apps.values().flatMap(({ project, redirect }) =>
+    redirect && project ? [project] : []
+  );
+  return [...projects.intersection(new Set(redirecting))].flatMap((project) =>
     redirectsIn(project, apps)
       .map(({ program, target }) => ({ prefix: portRoutePrefix(program, project), target }))
   );

@@ -81,6 +81,13 @@ export function keptPrograms(from?: PinnedRelease, to?: PinnedRelease): string[]
   }).map(({ plan }) => plan.name);
 }
 
+/** Those of them that need no trial where they start anew, since they may run on the same members. */
+export function provenPrograms(from?: PinnedRelease, to?: PinnedRelease): string[] {
+  const tagsOf = (pinned: PinnedRelease | undefined, name: string) =>
+    (pinned?.release.application.programs[name]?.["on"] ?? {}) as Json;
+  return keptPrograms(from, to).filter((name) => jsonEquals(tagsOf(from, name), tagsOf(to, name)));
+}
+
 /** Whether `migrate` and the programs with `once` would see anything new in `to`. */
 export function needsMigration(from: PinnedRelease | undefined, to: PinnedRelease): boolean {
   const inputsOf = (pinned: PinnedRelease): Json => {

@@ -111,15 +111,22 @@ export interface SyncRequest {
 export interface SyncReply {
   /** The stamp of the member's assignments. */
   readonly stamp: string;
-  /** All its assignments, unless it has them. It removes any other application. */
+  /** Absent if its stamp is current. */
+  readonly changes?: {
+    /** Those that it lacks, or as many of them as fit. */
+    readonly assignments: readonly Assignment[];
+    /** Once it lacks none: all its applications. It removes any other. */
+    readonly apps?: readonly string[];
+  };
+  /** In the place of `changes` until every member runs 0.9.0: all its assignments. */
   readonly assignments?: readonly Assignment[] | undefined;
   /** Set if the member may not vote. Without a copy of the log, it could not tell. */
   readonly isUntrusted?: boolean;
   /** The members to fetch files from. */
   readonly sources: readonly NodeId[];
-  /** Sent with the assignments, if the member needs its proxy port. */
+  /** Sent with either, if the member needs its proxy port. */
   readonly peers?: PeerDirectory | undefined;
-  /** Sent with the assignments, if a server has replaced a program in one of their projects. */
+  /** Sent with either, if a server has replaced a program in one of their projects. */
   readonly redirects?: readonly RouteRedirect[] | undefined;
 }
 

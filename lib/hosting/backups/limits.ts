@@ -73,7 +73,7 @@ export const KEPT_TASKS = 16;
 export const REPORTED_PARTS = 64;
 /** Characters of a reason: a path, and a few lines of a tool's errors. */
 export const REASON_CHARACTERS = 600;
-/** Characters of a list of snapshots, a manifest or a line: 64 full applications in 46 runs. */
+/** Characters of a list of snapshots, a manifest or a line: 1,024 volumes in 46 runs. */
 export const OUTPUT_CHARACTERS = 64_000_000;
 /** Characters of the runs in the reply to `list`, which must fit a frame. */
 export const LISTED_CHARACTERS = 500_000;

@@ -8,8 +8,8 @@ export const APP_LOG_LEAST_BYTES = 1_048_576;
 export const APP_LOG_MOST_BYTES = 17_179_869_184;
 /** Milliseconds for which a line is kept, by default: two weeks cover a holiday. */
 export const APP_LOG_AGE_MS = 1_209_600_000;
-/** Applications with a log on a member, undeployed ones included: four times a cluster's limit. */
-export const LOGGED_APPS = 256;
+/** Applications with a log on a member, undeployed ones included: twice a cluster's limit. */
+export const LOGGED_APPS = 1_024;
 
 /** Files of one application's log. Each start of the node adds one, however small. */
 export const LOG_FILES = 4_096;

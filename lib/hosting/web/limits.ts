@@ -188,7 +188,7 @@ export const RELAY_HEAD_BYTES = 65_536;
 /** Unanswered HEAD requests that a relay follows, at 20 bytes each. Others are only counted. */
 export const RELAY_PIPELINED_HEADS = 4_096;
 /** Ports inside images that a member announces: they must fit in `PEER_ANNOUNCEMENT_BYTES`. */
-export const ANNOUNCED_PORTS = 512;
+export const ANNOUNCED_PORTS = 2_048;
 /** Outside clients of all published ports of a member: a fifth of its streams to one peer. */
 export const PUBLIC_CONNECTIONS = 2_000;
 /** Outside clients of one published port, so that a flood leaves room for the other ports. */

@@ -100,6 +100,7 @@ export interface TrafficReport {
 
 /** Any other line of the proxy's standard output. */
 export interface Report {
+  /** The node gets only the programs that have any. */
   readonly traffic: readonly TrafficReport[];
   /** The routes, except those whose port could not be bound again. */
   readonly served: readonly number[];

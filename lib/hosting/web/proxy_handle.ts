@@ -298,8 +298,14 @@ class ProxyHandle implements WebProxy {
     for (const why of bindFailures) {
       this.#context.warn(`HTTP proxy: ${why}; retrying`, "ADDRESS_TAKEN");
     }
-    for (const [id, route] of this.#routes) route.isServed = served.includes(id);
-    for (const each of traffic) this.#totalsOf(each.program)?.add(each);
+    const servedIds = new Set(served);
+    const totals = new Map<string, Totals>();
+    for (const [id, route] of this.#routes) {
+      route.isServed = servedIds.has(id);
+      route.totals.inFlight = 0;
+      totals.set(route.state.program, route.totals);
+    }
+    for (const each of traffic) totals.get(each.program)?.add(each);
     for (const [route, line] of log) {
       const context = this.#routes.get(route)?.context;
       if (context?.log === undefined) continue;

@@ -1,9 +1,11 @@
 /** Limits of supervised programs, each with its unit and reason. */
 
-/** Programs per node: the same as services, since each but a daemon offers at least one. */
+/** Programs in one `services.json`. */
 export const PROGRAMS = 64;
+/** Programs per node: two for each application that a cluster may have, and one for each port. */
+export const NODE_PROGRAMS = 1_000;
 /** Programs whose last `stop` or `start` a member keeps: also those that wait to return to it. */
-export const STANDING_ORDERS = 1_024;
+export const STANDING_ORDERS = 2_048;
 /** Bytes of the file with those, each of which has a name three times. */
 export const STANDING_ORDERS_BYTES = 4 * 1_024 * 1_024;
 /** Milliseconds that a returning member waits for another's orders: short, as its programs wait. */

@@ -2,10 +2,16 @@
  * Takes a snapshot of a cluster through any member, with or without a quorum. It uses the caller's
  * rights, and gives up on a report after a few seconds.
  */
-import { type AppList, APPS_SERVICE, DEPLOYS_TAG } from "../../hosting/apps/protocol/mod.ts";
+import {
+  type AppList,
+  APPS_SERVICE,
+  DEPLOYS_TAG,
+  wholeList,
+} from "../../hosting/apps/protocol/mod.ts";
 import { BACKUPS_SERVICE, type BackupStatus } from "../../hosting/backups/protocol/mod.ts";
 import { askEach, type SurveyAccess, timeOfView } from "../../messaging/client/surveys/mod.ts";
 import { type Clock, ClusterError, isJsonObject, messageOf } from "../../base/core/mod.ts";
+import type { Send } from "../../base/core/shapes/mod.ts";
 import { type MembersView, readMemberMetrics, readMembersView } from "../../base/wire/mod.ts";
 import { MASTER_REPORT_MS, MEMBER_REPORTS_MS } from "./limits.ts";
 import { type HealthMemory, NO_MEMORY } from "./memory.ts";
@@ -75,7 +81,10 @@ async function askMaster<Value>(
   if (master === null) return { error: "there is no master" };
   try {
     const timeoutMs = Math.min(access.timeoutMs, MASTER_REPORT_MS);
-    return { value: await access.client.call({ service, body: { op }, timeoutMs }) as Value };
+    const send: Send = (service, body) => access.client.call({ service, body, timeoutMs });
+    return {
+      value: await (service === APPS_SERVICE ? wholeList(send) : send(service, { op })) as Value,
+    };
   } catch (error) {
     return { error: messageOf(error) };
   }

@@ -8,6 +8,7 @@ import {
   type ProcessUsage,
   VERSION,
 } from "../../base/core/mod.ts";
+import { packSamples } from "../../base/wire/mod.ts";
 import type { Part } from "../../base/part/mod.ts";
 import { UsageMeter } from "./usage_meter.ts";
 
@@ -43,7 +44,7 @@ export class OwnNumbers {
     const metrics = [...this.#own(usage), ...measured];
     for (const part of parts) metrics.push(...part.metrics?.() ?? []);
     const uptimeMs = Math.round(this.#ports.clock.now() - this.#startedAt);
-    return { version: VERSION, uptimeMs, metrics: metrics.map(travelling) };
+    return { version: VERSION, uptimeMs, ...packSamples(metrics.map(travelling)) };
   }
 
   /** Stops measuring. */
@@ -92,7 +93,7 @@ function ownUsage(ports: Ports): Promise<ProcessUsage | undefined> {
   });
 }
 
-function travelling([name, value, labels]: Metric): Json {
+function travelling([name, value, labels]: Metric): Json[] {
   const told = value instanceof LatencyHistogram
     ? { sumMs: value.sumMs, counts: value.toJSON().map(([bucket, count]) => [bucket, count]) }
     : value;

@@ -1,7 +1,9 @@
+import type { Send } from "../../../base/core/shapes/mod.ts";
 import {
   APPLICATIONS,
   type AppReply,
   type AppRequest,
+  wholeList,
 } from "../../../hosting/apps/protocol/mod.ts";
 import { FailoverClient } from "../../../messaging/client/mod.ts";
 import type { ClusterError, Millis } from "../../../base/core/mod.ts";
@@ -42,10 +44,9 @@ export class AppClient implements AsyncDisposable {
     // `follow` is a long poll: the master may wait this long for a rollout to change.
     const waitMs = request.op === "follow" ? request.waitMs : 0;
     const patience = { timeoutMs, signal, onFailure };
-    return await APPLICATIONS.call<Request["op"]>(
-      request,
-      (service, body) => this.client.askMaster(service, body, patience, waitMs),
-    );
+    const send: Send = (service, body) => this.client.askMaster(service, body, patience, waitMs);
+    if (request.op === "list") return await wholeList(send) as AppReply<Request["op"]>;
+    return await APPLICATIONS.call<Request["op"]>(request, send);
   }
 
   /** Disconnects. */

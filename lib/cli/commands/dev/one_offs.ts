@@ -84,8 +84,7 @@ export class DevSchedules {
       processes: await workers.processes(),
       applications: () => [{
         application: this.#declared ?? after,
-        isCurrent: true,
-        runs: () => true,
+        mayRun: () => true,
       }],
     });
     void this.#runner.start();

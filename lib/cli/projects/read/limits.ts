@@ -2,7 +2,7 @@
 
 /** Milliseconds for one run of the parser: it takes 100, unless it fetches a remote `include`. */
 export const PARSER_MS = 120_000;
-/** Bytes of the parser's output: four times what 64 applications may have in their files. */
+/** Bytes of the parser's output: as much as all applications may have in their files. */
 export const PARSER_OUTPUT_BYTES = 16_777_216;
 /** Bytes of a mounted file that is read: the size of the largest secret. */
 export const TEXT_BYTES = 65_536;

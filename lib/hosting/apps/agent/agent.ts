@@ -11,9 +11,10 @@ import { upgradedAgentFormat } from "../../../base/migrations/releases/mod.ts";
 import type { RouteRedirect } from "../../web/mod.ts";
 import type { CronDependencies } from "../cron/mod.ts";
 import type { KeptRelease } from "../disk_usage/mod.ts";
-import { DEPLOY_RETRY_MS, DEPLOY_TICK_MS, REPORT_WAIT_MS } from "../limits.ts";
+import { DEPLOY_RETRY_MS, DEPLOY_TICK_MS, PLACEMENT_POLL_MS, REPORT_WAIT_MS } from "../limits.ts";
 import type { Arrival } from "../protocol/mod.ts";
-import type { Assignment } from "../rollout/mod.ts";
+import { appOfProgram } from "../redirects.ts";
+import type { AppReport, Assignment } from "../rollout/mod.ts";
 import { ISOLATES_TAG, type PeerDirectory, type SyncReply, type SyncRequest } from "../sync.ts";
 import type { CommandWanted, LiveCommand } from "../live_command.ts";
 import { named, type VolumePlace, type VolumeUse } from "../volumes/mod.ts";
@@ -46,11 +47,27 @@ export type DeployReadiness = {
   readonly arrivals?: Arrival[];
 };
 
+/** One application on this member. */
+interface AppEntry {
+  readonly reconciler: Reconciler;
+  readonly over: AbortController;
+  /** The last one that the reconciler got. */
+  assignment?: Assignment;
+  /** The releases that the last cleanup kept. */
+  kept: ReadonlySet<string>;
+  /** Its part of the member's report, with that as JSON. */
+  reported?: { readonly report: AppReport; readonly text: string };
+  /** Whether that can change only with an event of a program, or with a new assignment. */
+  isSettled?: boolean;
+}
+
 /** Runs what is deployed on this member, and reports to the master. */
 export class Agent {
   readonly #dependencies: AgentDependencies;
   readonly #sync: Sync;
-  readonly #apps = new Map<string, { reconciler: Reconciler; over: AbortController }>();
+  readonly #apps = new Map<string, AppEntry>();
+  /** What the master has sent. It takes effect once it is complete. */
+  readonly #assigned = new Map<string, Assignment>();
   readonly #over = new AbortController();
   readonly #running = new Set<Promise<void>>();
   #peers: PeerDirectory | undefined;
@@ -58,11 +75,12 @@ export class Agent {
   #sources: readonly NodeId[] = [];
   /** Aborted when the report that the master holds is out of date. */
   #poll = new AbortController();
-  #reported = "";
   /** Serializes the writes to the disk. */
   #written: Promise<unknown> = Promise.resolve();
-  /** The releases that were kept by the last cleanup. */
-  #kept = "";
+  /** The write that waits for its turn, and so will include any change until then. */
+  #nextWrite: Promise<void> | undefined;
+  #mayHaveGarbage = false;
+  #reportedAllAt = -Infinity;
   #hasHeard = false;
   /** Whether the last report failed because the master is not trusted: see `trustedCalls`. */
   #ignoresMaster = false;
@@ -132,6 +150,7 @@ export class Agent {
     this.#dependencies.peers.follow(this.#peers);
     this.#tellDrained();
     this.#track(this.#report());
+    this.#track(this.#watchPrograms());
   }
 
   /** Resolves once its hooks have ended. */
@@ -145,7 +164,7 @@ export class Agent {
 
   /** Prepares a one-off process in the release of `app` that runs here. */
   async command(app: string, wanted: CommandWanted, signal: AbortSignal): Promise<LiveCommand> {
-    return await this.#local(app).command(wanted, signal, () => this.#changed());
+    return await this.#local(app).command(wanted, signal, () => this.#changed(app));
   }
 
   /** The private ports of `app`. During a pause, only a move of its data may `hold` one. */
@@ -188,12 +207,13 @@ export class Agent {
   /** The applications that run here. None counts as current until the master has answered. */
   applications(): ReturnType<CronDependencies["applications"]> {
     const isActive = this.#hasHeard && this.#dependencies.node.phase === "member";
-    return [...this.#apps.values()].flatMap(({ reconciler: { local, isCurrent } }) => {
+    return [...this.#apps.values()].flatMap(({ reconciler, reconciler: { local } }) => {
       const application = local.state.running?.release.application;
-      const mayRun = isActive && isCurrent && local.obstacle === undefined &&
-        !local.state.isInMaintenance && !local.isStandby;
-      const runs = (program: string) => local.placed().some(({ plan }) => plan.name === program);
-      return application === undefined ? [] : [{ application, isCurrent: mayRun, runs }];
+      const mayRun = (program: string) =>
+        isActive && reconciler.isCurrent && local.obstacle === undefined &&
+        !local.state.isInMaintenance && !local.isStandby &&
+        local.placed().some(({ plan }) => plan.name === program);
+      return application === undefined ? [] : [{ application, mayRun }];
     });
   }
 
@@ -251,22 +271,51 @@ export class Agent {
     this.#running.add(tracked);
   }
 
-  #add(name: string, state: LocalState): Reconciler {
+  #add(name: string, state: LocalState): AppEntry {
     const local = new LocalApp(name, state, this.#dependencies);
-    const reconciler = new Reconciler(this.#dependencies.node, local, () => this.#changed());
-    const over = new AbortController();
-    this.#apps.set(name, { reconciler, over });
-    this.#track(reconciler.run(over.signal));
-    return reconciler;
+    const reconciler = new Reconciler(this.#dependencies.node, local, () => this.#changed(name));
+    const entry = { reconciler, over: new AbortController(), kept: new Set<string>() };
+    this.#apps.set(name, entry);
+    this.#track(reconciler.run(entry.over.signal));
+    return entry;
   }
 
+  /** One application's news do not make the others work out their reports again. */
   #reports(): SyncRequest["reports"] {
-    return [...this.#apps.values()].map(({ reconciler }) => reconciler.report());
+    const now = this.#dependencies.node.ports.clock.now();
+    const isDue = now >= this.#reportedAllAt + REPORT_WAIT_MS / 2;
+    if (isDue) this.#reportedAllAt = now;
+    return [...this.#apps.values()].map((entry) =>
+      (!isDue && entry.isSettled && entry.reported?.report) || refreshed(entry)
+    );
   }
 
-  #changed(): void {
-    this.#cleanUp();
-    if (JSON.stringify(this.#reports()) !== this.#reported) this.#poll.abort();
+  #changed(app: string): void {
+    this.#cleanUp([app]);
+    this.#reportIfChanged(this.#apps.get(app));
+  }
+
+  #reportIfChanged(entry: AppEntry | undefined): void {
+    const before = entry?.reported?.text;
+    if (entry !== undefined) refreshed(entry);
+    if (entry === undefined || entry.reported?.text !== before) this.#poll.abort();
+  }
+
+  /** Tells the master when a placed program becomes ready, or fails. */
+  async #watchPrograms(): Promise<void> {
+    const { signal } = this.#over;
+    const { events, ports: { clock } } = this.#dependencies.node;
+    const unsubscribe = events.listen((event) => {
+      const entry = event.event === "program" && this.#apps.get(appOfProgram(event.program));
+      if (entry) entry.isSettled = false;
+    });
+    while (!signal.aborted) {
+      await sleep(clock, PLACEMENT_POLL_MS, signal);
+      for (const entry of this.#apps.values()) {
+        if (entry.reconciler.isPlaced && !entry.isSettled) this.#reportIfChanged(entry);
+      }
+    }
+    unsubscribe();
   }
 
   async #report(): Promise<void> {
@@ -277,7 +326,6 @@ export class Agent {
     for (let sequence = 0, failures = 0; !this.#over.signal.aborted; sequence++) {
       const { signal } = this.#poll = new AbortController();
       const reports = this.#reports();
-      this.#reported = JSON.stringify(reports);
       try {
         const portProblems = this.#dependencies.peers.problems();
         const request = {
@@ -293,11 +341,14 @@ export class Agent {
         if (this.#over.signal.aborted) return;
         failures = 0;
         this.#sources = reply.sources;
-        if (reply.assignments !== undefined) {
+        const { assignments: all } = reply;
+        const changes = all ? { assignments: all, apps: all.map(({ app }) => app) } : reply.changes;
+        for (const each of changes?.assignments ?? []) this.#assigned.set(each.app, each);
+        if (changes?.apps !== undefined) {
           this.#setPeers(reply.peers);
           // Before the assignments, which may start the clients of a replaced database.
           this.#setRedirects(reply.redirects);
-          this.#assign(reply.assignments);
+          this.#assign(new Set(changes.apps));
         }
         for (const { reconciler } of this.#apps.values()) {
           reconciler.local.state.isUntrusted = reply.isUntrusted;
@@ -332,43 +383,46 @@ export class Agent {
     });
   }
 
-  #assign(assignments: readonly Assignment[]): void {
+  #assign(apps: ReadonlySet<string>): void {
     this.#hasHeard = true;
+    for (const app of this.#assigned.keys()) if (!apps.has(app)) this.#assigned.delete(app);
+    const assignments = [...this.#assigned.values()];
     this.#dependencies.standbys.assign(
       assignments,
       (app) => this.#apps.get(app)?.reconciler.local.active ?? [],
     );
-    for (const [app, { reconciler }] of this.#apps) {
-      if (assignments.some((each) => each.app === app)) continue;
-      reconciler.assign({ app, run: null, keep: [] });
-    }
-    for (const assignment of assignments) {
+    const removed = [...this.#apps.keys()].filter((app) => !apps.has(app))
+      .map((app) => ({ app, run: null, keep: [] }));
+    const changed: string[] = [];
+    for (const assignment of [...removed, ...assignments]) {
       const { app } = assignment;
-      const known = this.#apps.get(app)?.reconciler;
-      (known ?? this.#add(app, { running: null, installed: [] })).assign(assignment);
+      const entry = this.#apps.get(app) ?? this.#add(app, { running: null, installed: [] });
+      if (entry.assignment === assignment) continue;
+      entry.assignment = assignment;
+      entry.isSettled = false;
+      entry.reconciler.assign(assignment);
+      changed.push(app);
     }
-    this.#cleanUp();
+    this.#cleanUp(changed);
   }
 
-  /** Deletes the releases that are no longer kept, and forgets applications that have none. */
-  #cleanUp(): void {
-    const all = [...this.#apps.values()].map(({ reconciler }) => reconciler);
+  /** Deletes the releases that these applications no longer keep, and forgets those without any. */
+  #cleanUp(apps: readonly string[]): void {
     if (!this.#hasHeard || this.#over.signal.aborted) return;
-    const kept = all.flatMap((reconciler) => reconciler.kept());
-    for (const [app, { reconciler, over }] of this.#apps) {
-      const { state } = reconciler.local;
-      state.installed = state.installed.filter(({ number, files }) =>
-        kept.some((each) =>
-          each.app === app && each.release === number && each.files.id === files.id
-        )
-      );
+    for (const app of apps) {
+      const entry = this.#apps.get(app);
+      if (entry === undefined) continue;
+      const { reconciler, reconciler: { local: { state } }, over } = entry;
+      const kept = new Set(reconciler.kept().map(({ release, files }) => release + files.id));
+      state.installed = state.installed.filter(({ number, files }) => kept.has(number + files.id));
+      this.#mayHaveGarbage ||= kept.symmetricDifference(entry.kept).size > 0;
+      entry.kept = kept;
       if (!reconciler.isOver) continue;
       over.abort();
       this.#apps.delete(app);
     }
-    const names = [...new Set(kept.map(({ app, release, files }) => app + release + files.id))];
-    if (names.sort().join() === this.#kept) return;
-    this.#kept = names.join();
+    if (!this.#mayHaveGarbage) return;
+    this.#mayHaveGarbage = false;
     // The state goes first, so that it never lists a directory that is gone. A full disk may refuse
     // it, and then needs the space all the more.
     const deleted = this.#save().catch(() => {}).then(async () => {
@@ -383,11 +437,27 @@ export class Agent {
   }
 
   #save(): Promise<void> {
-    const saved = this.#written.then(() => {
+    const saved = this.#nextWrite ??= this.#written.then(() => {
+      this.#nextWrite = undefined;
       const states = [...this.#apps].map(([app, { reconciler }]) => [app, reconciler.local.state]);
       return this.#write(Object.fromEntries(states));
     });
     this.#written = saved.catch(() => {});
     return saved;
   }
+}
+
+function refreshed(entry: AppEntry): AppReport {
+  const report = entry.reconciler.report();
+  entry.reported = { report, text: JSON.stringify(report) };
+  entry.isSettled = isSettled(report);
+  return report;
+}
+
+/** A copy's role, and a group's lock, change without an event. */
+function isSettled({ isCurrent, problem, programs = [] }: AppReport): boolean {
+  return isCurrent && problem === undefined &&
+    programs.every(({ isReady, copy, isStandby, override }) =>
+      isReady && !copy && !isStandby && !override
+    );
 }

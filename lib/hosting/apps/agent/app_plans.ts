@@ -1,4 +1,4 @@
-import { ClusterError, type Isolation, retry } from "../../../base/core/mod.ts";
+import { ClusterError, type Isolation, retry, Signal } from "../../../base/core/mod.ts";
 import type { SecretValues, SecretVersions } from "../../secrets/mod.ts";
 import {
   type ProcessSetting,
@@ -47,6 +47,8 @@ export class AppPlans {
   readonly setup: AppSetup;
   /** What an operator had set for the programs that wait for a volume, by their names. */
   readonly overrides: Map<string, Override> = new Map();
+  /** Emitted when a program cannot start because of its volumes. */
+  readonly onUnusableVolume = new Signal();
   readonly #name: string;
   readonly #dependencies: AgentDependencies;
   readonly #relays: AppRelays;
@@ -262,7 +264,10 @@ export class AppPlans {
     const fetch = (signal: AbortSignal) => this.secretValues(versions, signal);
     const beforeStart = async (signal: AbortSignal) => {
       await this.#relays.check(release, plan.name);
-      await this.checkVolumes(release, directory);
+      await this.checkVolumes(release, directory).catch((error) => {
+        this.onUnusableVolume.emit();
+        throw error;
+      });
       if (release.image) await this.images.seed(release, signal);
       const etcd = await this.#etcdVariables(release.application, plan.name);
       return { ...etcd, env: { ...etcd.env, ...this.#copyVariables() } };

@@ -1,5 +1,5 @@
 import type { ForwardedPort, NodeId, Processes } from "../../../base/core/mod.ts";
-import type { NodeContext } from "../../../base/part/mod.ts";
+import type { HostNode } from "../../../base/part/mod.ts";
 import type { AppSecrets } from "../../secrets/mod.ts";
 import type { ProgramPlan, Workers } from "../../workers/mod.ts";
 import type { CronLine } from "../cron/mod.ts";
@@ -13,7 +13,7 @@ import type { NameRelays } from "./name_relays.ts";
 
 /** What a member needs to run applications. */
 export interface AgentDependencies {
-  readonly node: NodeContext;
+  readonly node: HostNode;
   readonly tags: Readonly<Record<string, string>>;
   readonly store: ReleaseStore;
   readonly images: UnpackedLayers;

@@ -1,10 +1,16 @@
-import { ClusterError, diskMessageOf, firstWords, type NodeId } from "../../../base/core/mod.ts";
+import {
+  ClusterError,
+  diskMessageOf,
+  firstWords,
+  type Millis,
+  type NodeId,
+} from "../../../base/core/mod.ts";
 import { withoutProcessOne } from "../../workers/mod.ts";
 import { type AppProgram, isSupervised } from "../config/mod.ts";
-import { OUTPUT_LINE_CHARACTERS } from "../limits.ts";
+import { DEPLOY_TICK_MS, OUTPUT_LINE_CHARACTERS, VOLUME_CHECK_MS } from "../limits.ts";
 import { entryOf, type ProgramReport } from "../placement/mod.ts";
 import type { ReleaseContents, VolumeRecords } from "../records.ts";
-import { keptPrograms } from "../restarts.ts";
+import { provenPrograms } from "../restarts.ts";
 import type { Assignment, Deployment } from "../rollout/mod.ts";
 import { isHeldElsewhere, named, UnusableVolume, type VolumeUse } from "../volumes/mod.ts";
 import type { CommandWanted, LiveCommand } from "../live_command.ts";
@@ -172,8 +178,8 @@ export class LocalApp {
     const [before, after] = [this.#active, deployment && plans[0] ? [deployment.release] : []];
     this.#active = [...before, ...after];
     // A new replica of a program that has not changed needs only to start.
-    const kept = keptPrograms(this.state.running ?? undefined, deployment ?? undefined);
-    const isProven = plans.every(({ name }) => kept.includes(name));
+    const proven = provenPrograms(this.state.running ?? undefined, deployment ?? undefined);
+    const isProven = plans.every(({ name }) => proven.includes(name));
     const options = { trial, isProven, signal, sites, willReturn };
     const become = () => this.#dependencies.workers.become(this.name, plans, options);
     this.#coming = deployment && plans[0] ? this.#plans.placed(deployment) : [];
@@ -301,6 +307,19 @@ export class LocalApp {
     return [...supervised, ...starting].filter(({ plan }) => !overrides.has(plan.name))
       .map((program) => programReport(program, viewOf(program)))
       .concat(waiting, [...new Set(runs)].map((name) => ({ name, isReady: false })));
+  }
+
+  /** How often to ask `haveVolumesChanged`. Only a lease or a mount comes and goes unannounced. */
+  get volumeCheckMs(): Millis {
+    const { standby, volumes = {} } = this.state.running?.release.application ?? {};
+    const mayChange = standby || this.isBlocked ||
+      Object.values(volumes).some(({ source }) => source);
+    return mayChange ? DEPLOY_TICK_MS : VOLUME_CHECK_MS;
+  }
+
+  /** Calls `listener` when a program's start finds a volume unusable, perhaps before that check. */
+  onUnusableVolume(listener: () => void): void {
+    this.#plans.onUnusableVolume.subscribe(listener);
   }
 
   /** Whether its volumes now call for a `restart`. A check that fails stops no program. */

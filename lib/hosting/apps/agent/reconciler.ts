@@ -67,6 +67,7 @@ export class Reconciler {
     this.local = local;
     this.#isAway = local.isStoppedByPause;
     this.#changed = changed;
+    local.onUnusableVolume(() => this.#onAssigned.emit());
   }
 
   /** Whether it runs what it was last told to. */
@@ -80,6 +81,11 @@ export class Reconciler {
   get firstStart(): "pending" | "failed" | undefined {
     if (this.local.state.running !== null || this.isCurrent) return undefined;
     return this.#problem === undefined ? "pending" : "failed";
+  }
+
+  /** Whether the master chooses the members of its programs, and so needs to know their state. */
+  get isPlaced(): boolean {
+    return (this.#assignment?.run?.placement ?? this.local.state.running?.placement) !== undefined;
   }
 
   /** Whether nothing of the application is left here, or wanted. */
@@ -145,7 +151,7 @@ export class Reconciler {
       app,
       release: isStarted ? running?.release.number ?? null : null,
       isCurrent: this.isCurrent,
-      installed: installed.map(({ files }) => files.id),
+      installed: [...new Set(installed.map(({ files }) => files.id))],
       ...outcome && { outcome },
       ...problem && { problem },
       ...this.local.maintenance.isShown && { isInMaintenance: true },
@@ -160,12 +166,11 @@ export class Reconciler {
     this.local.move.end();
   }
 
-  /** Applies the placement, and has the master told when a program becomes ready. */
+  /** Applies the placement, and tries again for as long as that is not done. */
   async #followPlacement(over: AbortSignal): Promise<void> {
     while (!over.aborted) {
       const seen = this.#assignment;
-      const isUsed = this.#assignment?.run?.placement ?? this.local.state.running?.placement;
-      if (isUsed && this.#node.phase === "member") {
+      if (this.isPlaced && this.#node.phase === "member") {
         try {
           await this.local.place((running) => placedAs(running, this.#assignment), over);
           this.#placementProblem = undefined;
@@ -176,7 +181,9 @@ export class Reconciler {
         }
         this.#changed();
       } else this.#placementProblem = undefined;
-      const waitMs = isUsed ? PLACEMENT_POLL_MS : LONGEST_CATCH_UP_RETRY_MS;
+      const { running } = this.local.state;
+      const isPending = running !== null && placedAs(running, this.#assignment) !== running;
+      const waitMs = isPending ? PLACEMENT_POLL_MS : LONGEST_CATCH_UP_RETRY_MS;
       await this.#awaitNews(seen, waitMs, over);
     }
   }
@@ -194,9 +201,8 @@ export class Reconciler {
           this.#isAway = false;
           this.#followMaintenance();
         }
-        const waitMs = isActive && this.isCurrent && !hasVolumes
-          ? LONGEST_CATCH_UP_RETRY_MS
-          : DEPLOY_TICK_MS;
+        const idleMs = hasVolumes ? this.local.volumeCheckMs : LONGEST_CATCH_UP_RETRY_MS;
+        const waitMs = isActive && this.isCurrent ? idleMs : DEPLOY_TICK_MS;
         await this.#awaitNews(seen, waitMs, over);
         continue;
       }

@@ -46,8 +46,17 @@ export interface CronOptions {
   readonly timeoutMs?: number;
 }
 
+/** An application never changes, and reading its programs validates them all again. */
+const READ = new WeakMap<Application, readonly AppProgram[]>();
+
 /** An application's programs, in dependency order. */
-export function programsOf(application: Application): AppProgram[] {
+export function programsOf(application: Application): readonly AppProgram[] {
+  const programs = READ.get(application) ?? readPrograms(application);
+  READ.set(application, programs);
+  return programs;
+}
+
+function readPrograms(application: Application): AppProgram[] {
   const { programs, groups, env, volumes, image } = asWritten(application);
   const completed = image ? withImageCommands(programs) : programs;
   const entries = Object.entries(completed).map(([name, entry]) => {

@@ -55,12 +55,11 @@ export interface CronDependencies {
   readonly queues: QueueEngine;
   /** Starts processes. */
   readonly processes: Processes;
-  /** The applications that it runs. It starts no run of one that is not known to be current. */
+  /** The applications that it runs. */
   applications(): readonly {
     readonly application: Application;
-    readonly isCurrent: boolean;
-    /** Whether a program is placed on it. */
-    runs(program: string): boolean;
+    /** Whether a program is placed on it, and its release is known to be current. */
+    mayRun(program: string): boolean;
   }[];
   /** Prepares a run. It throws if this member must not take one. */
   command(app: string, wanted: CommandWanted, signal: AbortSignal): Promise<CronCommand>;
@@ -127,10 +126,9 @@ export class CronRunner {
 
   #review(): void {
     const applications = this.#dependencies.applications();
-    const wanted = applications.filter(({ isCurrent }) => isCurrent)
-      .flatMap(({ application, runs }) =>
-        this.#programsOf(application).filter(({ program }) => runs(program))
-      );
+    const wanted = applications.flatMap(({ application, mayRun }) =>
+      this.#programsOf(application).filter(({ program }) => mayRun(program))
+    );
     for (const { program: { app, name }, retired, stopped } of this.#consuming.values()) {
       if (!wanted.some((each) => each.name === name)) retired.abort();
       if (applications.some(({ application }) => application.name === app)) continue;

@@ -84,6 +84,7 @@ export class MemberFiles implements ReleaseStore {
 
   /** See {@linkcode ReleaseStore.materialize}. */
   materialize(release: StoredRelease, options?: { readonly isFresh?: boolean }): Promise<string> {
+    this.#storage.keep(release);
     return this.#storage.use(
       release.app,
       (each) => each.materialize(release, options?.isFresh === true),
@@ -212,6 +213,7 @@ export class MemberFiles implements ReleaseStore {
 
   /** See {@linkcode ReleaseStore.indexSites}. */
   indexSites(release: StoredRelease, application: Application): Promise<void> {
+    this.#storage.keep(release);
     return this.#storage.use(
       release.app,
       (directory) => directory.indexSites(release, application),

@@ -32,7 +32,9 @@ export class MemberStorage {
   readonly #stopping = new AbortController();
   readonly #running = new Set<Promise<unknown>>();
   #prepared: Promise<void> | undefined;
-  #kept: readonly StoredRelease[] | undefined;
+  #kept: Map<string, readonly StoredRelease[]> | undefined;
+  /** The applications that have not been used since their collection, and what that has kept. */
+  readonly #clean = new Map<string, string>();
   #collectTimer: Timer | undefined;
 
   constructor(node: StorageNode, files: FileSystem, data: string) {
@@ -126,8 +128,17 @@ export class MemberStorage {
 
   /** Deletes the files that none of these releases needs. */
   async keepOnly(releases: readonly StoredRelease[]): Promise<void> {
-    this.#kept = releases;
+    this.#kept = Map.groupBy(releases, ({ app }) => app);
     await this.#collect();
+  }
+
+  /** Keeps a release until the next `keepOnly`. The last one may be from before it existed. */
+  keep(release: StoredRelease): void {
+    const kept = this.#kept?.get(release.app) ?? [];
+    const isKept = kept.some((each) =>
+      each.release === release.release && each.files.id === release.files.id
+    );
+    if (!isKept) this.#kept?.set(release.app, [...kept, release]);
   }
 
   async #collect(): Promise<void> {
@@ -135,11 +146,15 @@ export class MemberStorage {
     if (this.#kept === undefined) return;
     const failures: unknown[] = [];
     for (const app of (await this.disk.files.list(this.root)).filter(isAppName)) {
-      const isLeft = await this.use(
-        app,
-        (directory) => directory.collect(this.#kept?.filter((each) => each.app === app) ?? []),
-      ).catch((error) => void failures.push(error));
-      if (isLeft !== false) this.#collectLater();
+      const keptOf = () => this.#kept?.get(app) ?? [];
+      const key = keptOf().map(({ release, files }) => release + files.id).join();
+      if (this.#clean.get(app) === key) continue;
+      const collected = this.use(app, (directory) => directory.collect(keptOf()));
+      this.#clean.set(app, key);
+      const isLeft = await collected.catch((error) => void failures.push(error));
+      if (isLeft === false) continue;
+      this.#clean.delete(app);
+      this.#collectLater();
     }
     if (failures.length > 0) throw failures[0];
   }
@@ -161,6 +176,7 @@ export class MemberStorage {
   async use<T>(app: string, operation: (directory: AppDirectory) => Promise<T>): Promise<T> {
     if (!isAppName(app)) throw new ClusterError("BAD_REQUEST", "Invalid application name");
     const directory = this.#directoryOf(app);
+    this.#clean.delete(app);
     return await this.run(`store the files of ${app}`, () => operation(directory));
   }
 

@@ -48,6 +48,8 @@ export class UnpackedLayers {
   readonly #dependencies: ImageDependencies;
   /** The size and owners of the layers that `unpack` has seen since the node started, by path. */
   readonly #known = new Map<string, UnpackedLayer>();
+  /** The directories that can have no unclaimed layer until a claim ends. */
+  readonly #swept = new Set<string>();
   /** Serializes claims and garbage collection, so that no layer is deleted as it is claimed. */
   readonly #changes = new Semaphore(1);
   /**
@@ -142,9 +144,14 @@ export class UnpackedLayers {
   async #moveAwayUnused(directory: string, releases: readonly StoredRelease[]): Promise<string[]> {
     const { files, temporary } = await this.#dependencies.files.disk();
     const used = new Set(["users"]);
-    for (const claim of await files.list(`${directory}/users`)) {
+    const kept = new Set(releases.map(({ app, release }) => `${app}.${release}`));
+    const claims = await files.list(`${directory}/users`);
+    const ended = new Set(claims.filter((claim) => !kept.has(claim.split(".", 2).join("."))));
+    if (ended.size === 0 && this.#swept.has(directory)) return [];
+    this.#swept.delete(directory);
+    for (const claim of claims) {
       const path = `${directory}/users/${claim}`;
-      if (releases.some(({ app, release }) => claim.startsWith(`${app}.${release}.`))) {
+      if (!ended.has(claim)) {
         // A damaged claim could name any layer, so all are kept until the release's next start
         // rewrites the claim.
         const names = await this.#read<string[]>(path) ?? await files.list(directory);
@@ -158,6 +165,7 @@ export class UnpackedLayers {
       await files.rename(`${directory}/${name}`, path);
       toDelete.push(path);
     }
+    this.#swept.add(directory);
     // The renames must be durable first, or a power loss could bring back a half-deleted layer.
     if (toDelete.length > 0) await files.syncDirectory(directory);
     return toDelete;

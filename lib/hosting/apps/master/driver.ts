@@ -21,22 +21,27 @@ import { DEPLOY_RETRY_MS, DEPLOY_TICK_MS, GROUP_POLL_MS } from "../limits.ts";
 import { type AppRecord, isAdmitted, releaseOf, type Rollout, rolloutOf } from "../records.ts";
 import {
   advance,
-  assignmentOf,
   declarationOf,
   groupedPrograms,
-  liveSites,
   type Observed,
   settle,
-  stampOf,
   waitOf,
 } from "../rollout/mod.ts";
 import { directoryOf } from "../peers/mod.ts";
 import { routeRedirects, withoutObsoleteRedirect } from "../redirects.ts";
 import type { SyncReply } from "../sync.ts";
 import { Moves, movingVolume } from "../volumes/mod.ts";
-import { declaredByOthers, usedPorts, withFittingOutput } from "./checks/mod.ts";
+import { capacityOf, declaredByOthers, withFittingOutput } from "./checks/mod.ts";
 import { Assessment, criticalVoters, membersBehind } from "./status/mod.ts";
-import { CopyKeeper, obsoleteDrains, Placer, Roster, surveyGroups } from "./members/mod.ts";
+import { Briefings, changesSince, stampOf } from "./briefing.ts";
+import {
+  CopyKeeper,
+  obsoleteDrains,
+  Placer,
+  reportOn,
+  Roster,
+  surveyGroups,
+} from "./members/mod.ts";
 import { declare } from "./declarations.ts";
 import { DeclaredQueues } from "./declared_queues.ts";
 import { fencingTokenOf } from "./project_lock.ts";
@@ -82,10 +87,12 @@ export class Driver {
   readonly #over: AbortSignal;
   readonly #onWrite = new Signal();
   readonly #onInput = new Signal();
-  #hasInput = false;
+  /** The applications that have news since they were last looked at. */
+  #due: Set<string> | "all" = "all";
   #turn: Promise<unknown> = Promise.resolve();
   readonly #waits = new Map<string, Wait>();
   readonly #moves: Moves;
+  readonly #briefings = new Briefings();
 
   /** Works until `over` aborts. */
   constructor(dependencies: MasterDependencies, over: AbortSignal) {
@@ -158,13 +165,13 @@ export class Driver {
   /** Changes the table, and lets the members know. */
   async propose(command: AppCommand): Promise<void> {
     await this.#dependencies.table.propose(command);
-    this.changed();
+    this.changed(command.type === "apps-write" ? [command.name] : undefined);
   }
 
   /** Lets the members know that their assignments may have changed. */
-  changed(): void {
+  changed(apps?: readonly string[]): void {
     this.#onWrite.emit();
-    this.#wake();
+    this.#wake(apps);
   }
 
   /** Runs one task at a time. `write` compares one record, but some checks depend on all. */
@@ -202,50 +209,54 @@ export class Driver {
 
   /** Takes a member's report, and answers with its assignments once they change. */
   async sync(from: NodeId, report: unknown, signal: AbortSignal): Promise<SyncReply> {
-    const lastBoot = this.roster.host(from)?.boot;
-    const { boot, stamp: known, waitMs } = this.roster.hear(from, report);
+    const before = this.roster.host(from);
+    const { boot, stamp: known, waitMs, reports } = this.roster.hear(from, report);
     // The others' directories may lack this member.
-    if (boot !== lastBoot) this.#onWrite.emit();
-    this.#wake();
-    const assignmentsIn = (apps: ReadonlyMap<string, AppRecord>) => {
-      const member = { id: from, isTrusted: this.roster.isTrusted(from) };
-      const isDrained = this.#dependencies.table.copy.drains.has(from);
-      return [...apps.values()]
-        .filter((record) => isAdmitted(record, member))
-        .filter((record) =>
-          record.releases.length > 0 || rolloutOf(record) || record.strayMigration
-        )
-        .map((record) => ({
-          ...assignmentOf(this.#isHeld(record) ? { ...record, live: null } : record, from, boot),
-          ...liveSites(record),
-          ...usedPorts(record, apps),
-          ...isDrained && { isDrained },
-        }));
-    };
+    if (boot !== before?.boot || !before.isPresent) this.changed();
+    else {
+      const news = reports.filter((each) =>
+        JSON.stringify(each) !== JSON.stringify(reportOn(before, each.app))
+      );
+      this.#wake(news.map(({ app }) => app));
+    }
+    const { table, version } = this.#dependencies;
     const hosts = () => this.roster.hosts().map((host) => ({ ...host, mayVote: host.isTrusted }));
     const answerIn = (apps: ReadonlyMap<string, AppRecord>) => {
-      const assignments = assignmentsIn(apps);
+      const all = this.#briefings.of(apps, {
+        id: from,
+        boot,
+        isTrusted: this.roster.isTrusted(from),
+        isDrained: table.copy.drains.has(from),
+        isHeld: (record) => this.#isHeld(record),
+      });
       const peers = directoryOf(from, [...apps.values()], hosts);
-      const routes = routeRedirects(assignments.flatMap(({ app }) => apps.get(app) ?? []), apps);
-      const redirects = routes.length > 0 ? routes : undefined;
-      const stamps = [stampOf(assignments), JSON.stringify(peers), JSON.stringify(redirects)];
-      return { assignments, peers, redirects, stamp: stamps.join("") };
+      const redirects = routeRedirects(
+        all.flatMap(({ assignment }) => apps.get(assignment.app) ?? []),
+        apps,
+      );
+      const surroundings = { ...peers && { peers }, ...redirects.length > 0 && { redirects } };
+      return { all, surroundings, stamp: stampOf(all, surroundings) };
     };
     const apps = await this.until((apps) => answerIn(apps).stamp !== known, waitMs, signal);
-    const { assignments, peers, redirects, stamp } = answerIn(apps);
+    const { all, surroundings, stamp } = answerIn(apps);
     // A member that gossip has not introduced yet would be told to remove everything.
     if (this.#dependencies.membership.record(from) === undefined) {
       throw new ClusterError("NOT_READY", "The master does not know this member yet");
     }
-    const sources = assignments.length === 0 ? [] : this.roster.hosts()
+    const sources = all.length === 0 ? [] : this.roster.hosts()
       .filter(({ id, isTrusted, isPresent }) => id !== from && isTrusted && isPresent)
       .map(({ id }) => id);
+    // A member of 0.8.0 would remove the applications that a reply omits.
+    const news = () =>
+      version.known >= 9
+        ? changesSince(known, all, surroundings)
+        : { assignments: all.map(({ assignment }) => assignment), ...surroundings };
     return {
       stamp,
       sources,
       ...ACCEPTS_NEEDS_RESTART,
       ...!this.roster.isTrusted(from) && { isUntrusted: true },
-      ...stamp !== known && { assignments, ...peers && { peers }, ...redirects && { redirects } },
+      ...stamp !== known && news(),
     };
   }
 
@@ -312,9 +323,14 @@ export class Driver {
     return this.#dependencies.hold.holds(`app:${name}`);
   }
 
-  #wake(): void {
-    this.#hasInput = true;
+  /** Has these applications looked at before the next tick; by default, all. */
+  #wake(apps?: readonly string[]): void {
+    this.#due = apps === undefined || this.#due === "all" ? "all" : this.#due.union(new Set(apps));
     this.#onInput.emit();
+  }
+
+  get #hasNews(): boolean {
+    return this.#due === "all" || this.#due.size > 0;
   }
 
   #hasHosts(record: AppRecord): boolean {
@@ -324,8 +340,11 @@ export class Driver {
   async #run(): Promise<void> {
     const { table, node: { ports: { clock }, events } } = this.#dependencies;
     let isCurrent = false;
+    let tickAt = -Infinity;
     while (!this.#over.aborted) {
-      this.#hasInput = false;
+      const due = isCurrent && clock.now() < tickAt ? this.#due : "all";
+      this.#due = new Set();
+      if (due === "all") tickAt = clock.now() + DEPLOY_TICK_MS;
       try {
         const apps = isCurrent ? table.copy.apps : await this.read();
         isCurrent = true;
@@ -335,7 +354,10 @@ export class Driver {
         ) {
           await this.propose({ type: "apps-drain", ...member, isDrained: false });
         }
-        await Promise.all([...apps.values()].map((record) => this.#step(record)));
+        const records = due === "all"
+          ? [...apps.values()]
+          : [...due].flatMap((app) => apps.get(app) ?? []);
+        await Promise.all(records.map((record) => this.#step(record)));
         await this.stores?.prune();
       } catch (error) {
         // Lost leadership, a lost race for a record, or an outage: the next round starts afresh.
@@ -346,7 +368,8 @@ export class Driver {
         }
         await sleep(clock, DEPLOY_RETRY_MS, this.#over);
       }
-      if (!this.#hasInput) await nextEvent(clock, this.#onInput, DEPLOY_TICK_MS, this.#over);
+      if (this.#hasNews) continue;
+      await nextEvent(clock, this.#onInput, Math.max(0, tickAt - clock.now()), this.#over);
     }
   }
 
@@ -375,7 +398,11 @@ export class Driver {
       ? this.#rollSecrets(record)
       : advance(record, this.#observe(record, rollout));
     if (next === record) return;
-    await this.write(record, withFittingOutput(record, next, this.#dependencies.table.copy.apps));
+    const { apps } = this.#dependencies.table.copy;
+    await this.write(
+      record,
+      withFittingOutput(record, next, apps, capacityOf(this.#dependencies).bytes),
+    );
   }
 
   #observe(record: AppRecord, rollout: Rollout): Observed {
@@ -398,7 +425,7 @@ export class Driver {
       member: (id) => {
         const host = this.roster.host(id);
         if (host === undefined || !isAdmitted(record, host)) return undefined;
-        const report = host.reports.find(({ app }) => app === record.name);
+        const report = reportOn(host, record.name);
         return { ...host, report, outcome: report?.outcome };
       },
     };
@@ -409,7 +436,7 @@ export class Driver {
     if (which === undefined) return;
     wait.declared = await this.declare(record, rollout, which)
       .then(() => ({}), (error) => ({ error: messageOf(error) }));
-    this.#wake();
+    this.#wake([record.name]);
   }
 
   /** Declares the queues and schedules of one side of a rollout, in place of the other's. */
@@ -438,7 +465,7 @@ export class Driver {
     while (!this.#over.aborted && this.#waits.get(record.name) === wait) {
       const present = members.map(({ id }) => id).filter((id) => this.roster.host(id)?.isPresent);
       wait.grouped = await surveyGroups(rpc.client, clock, record.name, present);
-      this.#wake();
+      this.#wake([record.name]);
       await sleep(clock, GROUP_POLL_MS, this.#over);
     }
   }

@@ -5,6 +5,7 @@
  * |--------------------------------------------------|----------------------|
  * | running the rollouts, answering members' reports | `driver.ts`          |
  * | the members that a rollout needs, and its start  | `starts.ts`          |
+ * | what a member is told, and has heard             | `briefing.ts`        |
  * | the versions of secrets that a rollout pins      | `secret_versions.ts` |
  * | a project's lock, and its check in requests      | `project_lock.ts`    |
  * | declaring queues and schedules                   | `declarations.ts`    |

@@ -29,8 +29,9 @@ export function directoryOf(
   records: readonly AppRecord[],
   hosts: () => readonly DirectoryHost[],
 ): PeerDirectory | undefined {
+  const related = records.filter(({ approved, redirect }) => approved.length > 0 || redirect);
   const all = records.flatMap((record) =>
-    sharedPrograms(record, records).map((shared) => ({ shared, record }))
+    sharedPrograms(record, related).map((shared) => ({ shared, record }))
   );
   if (all.length === 0) return undefined;
   const everyone = hosts();
@@ -43,8 +44,14 @@ export function directoryOf(
   return members.length === 0 ? undefined : { members, programs };
 }
 
-/** The programs that other members may reach, in the live release and the one being rolled out. */
+/**
+ * The programs that other members may reach, in the live release and the one being rolled out.
+ *
+ * @param all the records with approved members or a redirect.
+ */
 function sharedPrograms(record: AppRecord, all: readonly AppRecord[]): SharedProgram[] {
+  const proxied = applicationsOf(record).flatMap(({ application }) => proxiedPrograms(application));
+  if (proxied.length === 0) return [];
   // `approved` lists the members that may run an application although they may not vote.
   const approvedIn = ({ approved }: AppRecord): NodeId[] => approved.map(({ id }) => id);
   const replacedBy = (target: string): string[] =>
@@ -58,7 +65,6 @@ function sharedPrograms(record: AppRecord, all: readonly AppRecord[]): SharedPro
         reaches(application, program, replacedBy(program), record)
       )
     ).flatMap(approvedIn);
-  const proxied = applicationsOf(record).flatMap(({ application }) => proxiedPrograms(application));
   const distinct = new Map(proxied.map((each) => [`${each.kind} ${each.program}`, each]));
   const [, volume] = copiedVolume(record) ?? [];
   const copies = volume?.copies.placed.map((copy) => [copy.member.id, copyId(volume, copy)]);

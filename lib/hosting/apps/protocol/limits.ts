@@ -9,7 +9,7 @@ export const FOLLOW_WAIT_MS = 30_000;
 /** Milliseconds for which a project's lock outlasts a killed command: longer than an election. */
 export const PROJECT_LOCK_MS = 15_000;
 /** Applications that one can start after: as many as a cluster has. */
-export const NEEDED_APPS = 64;
+export const NEEDED_APPS = 500;
 /** Volumes and databases in one restore of a project: each paused record lists them. */
 export const RESTORED_PARTS = 256;
 /** Words of a command for `muster exec`: a shell pattern may expand to many. */
@@ -22,3 +22,5 @@ export const IMAGE_RECORD_BYTES = 32_768;
 export const PURGED_NAMES = 4_096;
 /** Paths that one `muster volume compare` may name: each file is tested against all of them. */
 export const COMPARED_PATHS = 256;
+/** Bytes of applications in one page of a list: with the rest of the reply, they fit a frame. */
+export const LIST_PAGE_BYTES = 786_432;

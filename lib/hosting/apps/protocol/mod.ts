@@ -14,11 +14,12 @@
  * image's record. `database_usage.ts` describes a PostgreSQL server,
  * and `disk_usage.ts` a member's disk. `redis_advice.ts` is shared by plans and refusals.
  * `advice.ts` has the codes and fields of the advice in plans and errors. `comparison.ts` has the
- * streams that compare a volume with another copy.
+ * streams that compare a volume with another copy. `app_pages.ts` splits and joins a long `list`.
  *
  * @module
  */
 export * from "./advice.ts";
+export * from "./app_pages.ts";
 export * from "./comparison.ts";
 export type * from "./cron_views.ts";
 export * from "./database_usage.ts";

@@ -231,7 +231,9 @@ export const APP_OPERATIONS = {
   }),
   list: operation({
     description: "Describes all applications.",
-    request: object({}),
+    request: object({}, {
+      after: matching("the `next` of a page, or an empty string", /^[\w-]{0,63}$/),
+    }),
     reply: reply<AppList>("`{apps, isolating, drained, isHeld}`"),
     rights: ["see"],
     http: "GET /apps",

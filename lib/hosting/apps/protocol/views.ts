@@ -308,6 +308,8 @@ export interface AppView extends AvailabilityView {
 export interface AppList {
   /** By name. */
   readonly apps: AppView[];
+  /** Set if a request with `after` has left some out: the `after` of the next page. */
+  readonly next?: string;
   /** Set while the cluster is held after a restore. */
   readonly isHeld?: true;
   /** The ids of the members that have `--isolate`; absent if there are none. */

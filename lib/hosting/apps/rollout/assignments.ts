@@ -68,7 +68,7 @@ export interface Assignment {
   readonly volumes?: VolumeRecords;
   /** Who holds them and who stands by, if it has a standby. */
   readonly standby?: StandbyRecord;
-  /** The ports of the programs in `uses`. A used port cannot change, so the stamp lacks them. */
+  /** The ports of the programs in `uses`. */
   readonly usedPorts?: readonly PrivatePort[];
   /** The sites of the live release, which `run` omits while it is held or being replaced. */
   readonly liveSites?: readonly HttpOptions[];
@@ -194,22 +194,6 @@ export function identityOf(deployment: Deployment | null): string {
   if (deployment === null) return "";
   const { release: { number, id }, secrets } = deployment;
   return `${number}/${id}/${Object.entries(secrets).sort().join()}`;
-}
-
-/** A string that changes whenever the assignments do. */
-export function stampOf(assignments: readonly Assignment[]): string {
-  return assignments.map((
-    { app, run, task, keep, isDrained, isInMaintenance, liveSites, pause, standby, volumes = {} },
-  ) =>
-    [app, identityOf(run), task?.key, keep.map(({ number }) => number)]
-      .concat(run?.placement ? JSON.stringify(run.placement) : [], isDrained ? "drained" : [])
-      .concat(isInMaintenance ? "maintenance" : [], liveSites && !run ? "reserved" : [])
-      .concat(JSON.stringify(standby) ?? [], pause === undefined ? [] : `pause ${pause}`)
-      .concat(Object.values(volumes).map(({ id, epoch }) => `${id}/${epoch}`))
-      .concat(Object.values(volumes).flatMap(({ copies }) => JSON.stringify(copies) ?? [])).join(
-        " ",
-      )
-  ).join(";");
 }
 
 function deploymentOf(record: AppRecord, target: Target | null): Deployment | null {

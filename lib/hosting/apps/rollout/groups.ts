@@ -17,6 +17,7 @@ import {
 } from "../limits.ts";
 import type { RolloutMember } from "../protocol/mod.ts";
 import { type AppRecord, placementOf, type Release, releaseOf, type Rollout } from "../records.ts";
+import { pinnedOf, provenPrograms } from "../restarts.ts";
 import { isPlaced, type Placement } from "../placement/mod.ts";
 
 /** A program in one of the application's groups, as its member reports it. */
@@ -48,12 +49,13 @@ export type GroupObstacle =
   }
   | { readonly type: "unproven"; readonly reason: string };
 
-/** The programs in groups that get new workers. */
-export function groupedPrograms(record: AppRecord, { to, kept = [] }: Rollout): AppProgram[] {
+/** The programs in groups that are new, have changed, or move to other members. */
+export function groupedPrograms(record: AppRecord, { from, to }: Rollout): AppProgram[] {
   const application = releaseOf(record, to)?.application;
   if (application === undefined) return [];
+  const proven = provenPrograms(pinnedOf(record, from), pinnedOf(record, to));
   return programsOf(application)
-    .filter(({ plan }) => plan.group !== undefined && !kept.includes(plan.name));
+    .filter(({ plan }) => plan.group !== undefined && !proven.includes(plan.name));
 }
 
 /**

@@ -13,6 +13,7 @@ import {
 } from "../placement/mod.ts";
 import type { RolloutMember } from "../protocol/mod.ts";
 import { type AppRecord, placementOf, releaseOf, type Rollout } from "../records.ts";
+import { pinnedOf, provenPrograms } from "../restarts.ts";
 import type { AppReport } from "./assignments.ts";
 import type { GroupObstacle } from "./groups.ts";
 
@@ -79,7 +80,7 @@ function becomingSingletons(record: AppRecord, { from, to }: Rollout): AppProgra
  */
 export function replicaObstacle(
   record: AppRecord,
-  { kind, to, members, kept = [] }: Rollout,
+  { kind, from, to, members }: Rollout,
   observed: ReplicasObserved,
 ): GroupObstacle | undefined {
   const release = releaseOf(record, to);
@@ -90,9 +91,10 @@ export function replicaObstacle(
     return isTrusted && state === "switched" && status ? { ...status, id, name } : [];
   });
   const programs = programsOf(release.application);
+  const proven = provenPrograms(pinnedOf(record, from), pinnedOf(record, to));
   for (const program of programs.filter(({ replicas }) => replicas !== undefined)) {
     const { name, minHealthyMs = 0, supervision: { startTimeoutMs } } = program.plan;
-    if (kept.includes(name)) continue;
+    if (proven.includes(name)) continue;
     const unit = unitOf(program, programs);
     // As for any program, members that are all down or may not vote do not hold up a deploy.
     if (!switched.some(({ tags }) => unit.every((each) => isEligible(each, tags)))) continue;

@@ -227,15 +227,15 @@ export class VolumeService {
   }
 
   async #list(
-    { sources, waitMs, counts }: VolumeRequest<"inventory">,
+    { sources, waitMs, counts, app }: VolumeRequest<"inventory">,
     signal: AbortSignal,
   ): Promise<Inventory> {
     const { disk } = this.#volumes;
     const { clock } = this.#node.ports;
     const endAt = clock.now() + waitMs;
-    const own = await disk.list();
+    const own = await disk.list("", app);
     const sizes = own.map((place) => this.#sizeOf(place, counts));
-    const aside = (await disk.listPrevious()).map((place) => {
+    const aside = (await disk.listPrevious(app)).map((place) => {
       const directory = disk.directoryOf(previousOf(place));
       // A previous copy never changes, so it is measured only when a request asks for sizes.
       const size = counts ? this.#sizeOf(previousOf(place), false) : this.#sizes.get(directory);

@@ -22,6 +22,16 @@ export interface VolumeHost extends NamedMember, CopyHost {
   readonly previous?: readonly PreviousCopy[];
 }
 
+/** How members are asked for their directories. */
+export interface SurveyOptions {
+  /** How long each may take. */
+  readonly timeoutMs?: Millis;
+  /** Whether they count the sizes afresh. */
+  readonly counts?: boolean;
+  /** The one application whose directories matter. */
+  readonly app?: string | undefined;
+}
+
 /** @internal Sends a request to a member. */
 export function askMember<Op extends VolumeRequest["op"]>(
   calls: MemberCalls,
@@ -40,13 +50,19 @@ export function surveyVolumes(
   calls: MemberCalls,
   hosts: readonly VolumeHost[],
   apps: readonly Pick<Application, "name" | "volumes">[],
-  { timeoutMs = VOLUME_CALL_MS, counts = false }: { timeoutMs?: Millis; counts?: boolean } = {},
+  { timeoutMs = VOLUME_CALL_MS, counts = false, app }: SurveyOptions = {},
 ): Promise<VolumeHost[]> {
   const sources = apps.flatMap(({ name: app, volumes = {} }) =>
     Object.entries(volumes).flatMap(([name, { source }]) => source ? { app, name, source } : [])
   );
   const survey = async (host: VolumeHost): Promise<VolumeHost> => {
-    const request = { op: "inventory", sources, waitMs: timeoutMs / 2, counts } as const;
+    const request = {
+      op: "inventory",
+      sources,
+      waitMs: timeoutMs / 2,
+      counts,
+      ...app && { app },
+    } as const;
     return { ...host, ...parseInventory(await askMember(calls, host.id, request, timeoutMs)) };
   };
   return Promise.all(hosts.map((host) => host.isPresent ? survey(host).catch(() => host) : host));

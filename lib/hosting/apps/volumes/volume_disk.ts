@@ -136,9 +136,9 @@ export class VolumeDisk {
   }
 
   /** The volumes that may have a directory in the data directory, with this `suffix`. */
-  async list(suffix = ""): Promise<VolumePlace[]> {
+  async list(suffix = "", only?: string): Promise<VolumePlace[]> {
     const places: VolumePlace[] = [];
-    for (const app of (await this.files.list(this.#root)).filter(isAppName)) {
+    for (const app of await this.#apps(only)) {
       const listed = await this.files.list(`${this.#root}/${app}`).catch(() => []);
       const names = listed.filter((name) => name.endsWith(suffix))
         .map((name) => name.slice(0, name.length - suffix.length)).filter(isAppName);
@@ -154,14 +154,18 @@ export class VolumeDisk {
   }
 
   /** The previous copies of all volumes, also of those that have no other copy here. */
-  async listPrevious(): Promise<PreviousPlace[]> {
+  async listPrevious(only?: string): Promise<PreviousPlace[]> {
     const places: PreviousPlace[] = [];
-    for (const app of (await this.files.list(this.#root)).filter(isAppName)) {
+    for (const app of await this.#apps(only)) {
       const listed = await this.files.list(`${this.#root}/${app}`).catch(() => []);
       const found = previousAmong(app, listed).filter(({ name }) => isAppName(name));
       places.push(...found.slice(0, LISTED_COPIES - places.length));
     }
     return places;
+  }
+
+  async #apps(only: string | undefined): Promise<string[]> {
+    return (only === undefined ? await this.files.list(this.#root) : [only]).filter(isAppName);
   }
 
   /** Looks for a volume's directory. It throws if that cannot be told. */

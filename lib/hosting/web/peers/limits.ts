@@ -21,7 +21,7 @@ export const PEER_HANDSHAKES = 256;
 export const PEER_STREAMS = 10_000;
 /** Bytes of a preface or its answer: two ids and a program's name, with room for later fields. */
 export const PEER_PREFACE_BYTES = 4_096;
-/** Bytes of a list of ready programs: a kilobyte each for several times what a node runs. */
-export const PEER_ANNOUNCEMENT_BYTES = 262_144;
+/** Bytes of a list of ready programs: a kilobyte each for all that a node runs. */
+export const PEER_ANNOUNCEMENT_BYTES = 1_048_576;
 /** Characters of the reason for a refusal or failure, which ends up in logs. */
 export const PEER_REASON_CHARACTERS = 160;

@@ -27,7 +27,11 @@ export async function serveNode(): Promise<void> {
   const report = () => {
     if (isWriting) return;
     isWriting = true;
-    void write({ ...server.takeReport(), replies: replies.splice(0) }).then(() => {
+    const { traffic: all, ...rest } = server.takeReport();
+    const traffic = all.filter(({ statuses, inFlight, forwarded }) =>
+      inFlight + forwarded > 0 || statuses.some((count) => count > 0)
+    );
+    void write({ ...rest, traffic, replies: replies.splice(0) }).then(() => {
       isWriting = false;
       if (replies.length > 0) report();
     });

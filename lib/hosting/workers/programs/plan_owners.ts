@@ -1,6 +1,6 @@
 /** Keeps apart the programs of different *owners*: each application, and the node itself. */
 import { ClusterError, SERVICE_NAME_CHARACTERS } from "../../../base/core/mod.ts";
-import { PROGRAMS } from "../limits.ts";
+import { NODE_PROGRAMS } from "../limits.ts";
 import type { ProgramPlan } from "../program_options.ts";
 
 /** Prefixes the program and group names in a plan with `APP/`, unless the node owns it. */
@@ -18,8 +18,8 @@ export function checkConflicts(
   others: readonly ProgramPlan[],
 ): void {
   const refuse = (reason: string) => new ClusterError("BAD_REQUEST", reason);
-  if (new Set(others.map(({ name }) => name)).size + plans.length > PROGRAMS) {
-    throw refuse(`A node runs at most ${PROGRAMS} programs`);
+  if (new Set(others.map(({ name }) => name)).size + plans.length > NODE_PROGRAMS) {
+    throw refuse(`A node runs at most ${NODE_PROGRAMS} programs`);
   }
   for (const { name, services } of plans) {
     if (name.length > SERVICE_NAME_CHARACTERS) {

@@ -5,8 +5,8 @@ import type { RunningWorker } from "../process_setting.ts";
 import { trafficMetrics, trafficView } from "./web_statistics.ts";
 import type { ProgramHost, RunningProgram } from "./running_program.ts";
 
-function failsCheck(program: RunningProgram): boolean {
-  return program.view().workers.some(({ state }) => state === "failing");
+function failsCheck({ workers }: ProgramView): boolean {
+  return workers.some(({ state }) => state === "failing");
 }
 
 /** Whether a program should serve but has no ready worker. A first start in progress is exempt. */
@@ -59,10 +59,11 @@ export function runningWorkers(program: RunningProgram): RunningWorker[] {
 
 /** What is most wrong with these programs, if anything. */
 export function firstProblem(programs: readonly RunningProgram[]): string | undefined {
-  const looping = programs.find((each) => each.view().state === "crash-looping");
-  if (looping !== undefined) return `${looping.plan.name} is crash-looping`;
-  const unready = programs.find(failsCheck);
-  if (unready !== undefined) return `${unready.plan.name} fails its check: see its log`;
+  const views = programs.map((each) => each.view());
+  const looping = views.find(({ state }) => state === "crash-looping");
+  if (looping !== undefined) return `${looping.program} is crash-looping`;
+  const unready = views.find(failsCheck);
+  if (unready !== undefined) return `${unready.program} fails its check: see its log`;
   const failing = programs.find(({ web }) => web?.isFailing);
   return failing && failingText(failing.plan.name);
 }
@@ -76,7 +77,7 @@ export function* programMetrics(program: string, running: RunningProgram): Itera
   yield ["muster_program_ready_workers", ready.length, { program }];
   yield ["muster_program_unready", Number(isUnready(view)), { program }];
   if (running.plan.supervision.checkRestartMs !== undefined || running.plan.healthcheck) {
-    yield ["muster_program_check_failing", Number(failsCheck(running)), { program }];
+    yield ["muster_program_check_failing", Number(failsCheck(view)), { program }];
   }
   if (running.web?.route === undefined) return;
   yield* trafficMetrics(program, running.web.route);

@@ -10,12 +10,13 @@ import { type ProgramHost, RunningProgram } from "./running_program.ts";
  * runs only on the member that holds its lock, and each member *claims* (tries to acquire) that.
  */
 export class ProgramVersions {
-  /** The current version of each program by its name, in dependency order. */
-  readonly current = new Map<string, RunningProgram>();
   /** Versions that offer no services: those that have not taken over yet, or have been replaced. */
   readonly aside = new Set<RunningProgram>();
   /** What each application ran before its last deploy, which a failed rollout goes back to. */
   readonly earlier = new Map<string | undefined, readonly RunningProgram[]>();
+  readonly #current = new Map<string, RunningProgram>();
+  /** The same by owner, once it has been asked for since the last change. */
+  #byOwner: Map<string | undefined, readonly RunningProgram[]> | undefined;
   readonly #host: ProgramHost;
   readonly #groups = new Map<string, ProgramGroup>();
   readonly #lock: AcquireLock;
@@ -32,6 +33,18 @@ export class ProgramVersions {
     return this.#leaving.signal;
   }
 
+  /** The current version of each program by its name, in dependency order. */
+  get current(): ReadonlyMap<string, RunningProgram> {
+    return this.#current;
+  }
+
+  /** Makes a version current, or without one, removes the program. */
+  setCurrent(name: string, program: RunningProgram | undefined): void {
+    if (program === undefined) this.#current.delete(name);
+    else this.#current.set(name, program);
+    this.#byOwner = undefined;
+  }
+
   /** Returns the current version of a program, or throws an error with `code`. */
   require(name: string, code: ErrorCode): RunningProgram {
     const program = this.current.get(name);
@@ -41,12 +54,22 @@ export class ProgramVersions {
 
   /** The current versions of one owner's programs. The owner is `app`, or else the node itself. */
   of(app: string | undefined): RunningProgram[] {
-    return [...this.current.values()].filter(({ plan }) => plan.app?.name === app);
+    this.#byOwner ??= Map.groupBy(this.#current.values(), ({ plan }) => plan.app?.name);
+    return [...this.#byOwner.get(app) ?? []];
   }
 
   /** The current versions, and those that are set aside. */
   all(): RunningProgram[] {
     return [...this.current.values(), ...this.aside];
+  }
+
+  /** Those of one program. */
+  named(name: string): RunningProgram[] {
+    const current = this.#current.get(name);
+    return [
+      ...current ? [current] : [],
+      ...this.aside.values().filter(({ plan }) => plan.name === name),
+    ];
   }
 
   /** Creates a version, which inherits what operators have set for the ones before it. */
@@ -85,8 +108,8 @@ export class ProgramVersions {
     }
     // A program that is replaced on its own keeps its place in the order.
     const kept = to.length === 1 ? to[0]?.plan.name : undefined;
-    for (const { plan } of from) if (plan.name !== kept) this.current.delete(plan.name);
-    for (const program of to) this.current.set(program.plan.name, program);
+    for (const { plan } of from) if (plan.name !== kept) this.setCurrent(plan.name, undefined);
+    for (const program of to) this.setCurrent(program.plan.name, program);
     for (const program of to) if (this.aside.delete(program)) program.setActive(true);
   }
 

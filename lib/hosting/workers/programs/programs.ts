@@ -8,7 +8,7 @@ import {
 } from "../../../base/core/mod.ts";
 import type { HostNode } from "../../../base/part/mod.ts";
 import type { ServiceRegistry } from "../../../base/rpc/mod.ts";
-import { PROGRAMS } from "../limits.ts";
+import { NODE_PROGRAMS } from "../limits.ts";
 import type {
   ProgramPlan,
   ReservedSite,
@@ -82,7 +82,7 @@ export class Programs implements OperatedPrograms {
             { plan },
           ) => plan),
       ),
-      versionsOf: (name) => this.#versions.all().filter(({ plan }) => plan.name === name),
+      versionsOf: (name) => this.#versions.named(name),
       settled: ({ app }) => this.#switches.settled(app?.name),
       reload: (name) => this.find(name).order("reload"),
       retired: (version) => this.#versions.aside.delete(version),
@@ -149,18 +149,18 @@ export class Programs implements OperatedPrograms {
     if (this.#versions.current.has(name)) {
       throw new TypeError(`This node already runs a program "${name}"`);
     }
-    if (this.#versions.current.size >= PROGRAMS) {
-      throw new TypeError(`This node already runs ${PROGRAMS} programs, which is the limit`);
+    if (this.#versions.current.size >= NODE_PROGRAMS) {
+      throw new TypeError(`This node already runs ${NODE_PROGRAMS} programs, which is the limit`);
     }
     const missing = after.find((each) => !this.#versions.current.has(each));
     if (missing !== undefined) {
       throw new TypeError(`"${name}" comes after "${missing}", which this node does not run`);
     }
     const program = this.#versions.create(plan);
-    this.#versions.current.set(name, program);
+    this.#versions.setCurrent(name, program);
     this.#sites.publish();
     const checked = checkProgram(processes, plan).catch((error) => {
-      this.#versions.current.delete(name);
+      this.#versions.setCurrent(name, undefined);
       throw error;
     });
     const started = Promise.all([checked, ...after.map((each) => this.#started.get(each))])
@@ -330,7 +330,7 @@ export class Programs implements OperatedPrograms {
     for (const [name, ended] of this.#versions.current) {
       ended.setActive(false);
       const program = this.#versions.create(ended.plan);
-      this.#versions.current.set(name, program);
+      this.#versions.setCurrent(name, program);
       void program.start().catch(() => {});
     }
   }

@@ -33,17 +33,28 @@ export function webNumbers(polls: readonly Poll[]): WebNumbers[] {
   const programs = polls.flatMap(([now]) =>
     now.samples.flatMap(({ name, labels }) => name === PORT ? labels["program"] ?? [] : [])
   );
-  return [...new Set(programs)].map((program) => numbersOf(program, polls))
+  const indexes = new Map(
+    polls.flat().map((metrics) => [
+      metrics,
+      Map.groupBy(metrics?.samples ?? [], ({ labels }) => labels["program"]),
+    ]),
+  );
+  const samplesOf: SamplesOf = (metrics, program) => indexes.get(metrics)?.get(program) ?? [];
+  return [...new Set(programs)].map((program) => numbersOf(program, polls, samplesOf))
     .sort((a, b) => b.requestsPerSecond - a.requestsPerSecond || (a.program < b.program ? -1 : 1));
 }
 
 const PORT = "muster_http_port";
 
-function numbersOf(program: string, polls: readonly Poll[]): WebNumbers {
+/** A member's samples about one program, or about none. */
+type SamplesOf = (
+  metrics: MemberMetrics | undefined,
+  program: string | undefined,
+) => MetricSample[];
+
+function numbersOf(program: string, polls: readonly Poll[], samplesOf: SamplesOf): WebNumbers {
   const of = (metrics: MemberMetrics | undefined, metric: string): MetricSample[] =>
-    metrics?.samples.filter(({ name, labels }) =>
-      name === metric && labels["program"] === program
-    ) ?? [];
+    samplesOf(metrics, program).filter(({ name }) => name === metric);
   const serving = polls.filter(([now]) => of(now, PORT).length > 0);
   const rates = new Map<string, number>();
   const latency = new LatencyHistogram();
@@ -77,7 +88,7 @@ function numbersOf(program: string, polls: readonly Poll[]): WebNumbers {
     program,
     ports: [...new Set(values(PORT))].sort((a, b) => a - b),
     members: serving.length,
-    proxiesDown: serving.filter(([now]) => now.samples.some(isProxyDown)).length,
+    proxiesDown: serving.filter(([now]) => samplesOf(now, undefined).some(isProxyDown)).length,
     failing: sum(values("muster_http_failing")),
     requestsPerSecond: sum([...rates.values()]),
     statusesPerSecond: Object.fromEntries(rates),

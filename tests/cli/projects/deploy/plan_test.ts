@@ -104,7 +104,7 @@ Deno.test("after a purge and a restore, a database with a shell script gets its 
   for (const path of ["", "data"]) {
     const volumes = { data: { kind: "single", path, id: "restored", epoch: 2 } } as const;
     const server = { ...newRecord("pg-shop-db"), project: "shop", volumes };
-    const view = await projectView("shop", new Map([[server.name, server]]), undefined, []);
+    const view = await projectView("shop", new Map([[server.name, server]]), undefined, [], 1);
     for (const options of [{ failover: true }, { db: { replicated: true } }]) {
       const project = projectOf({ services: { db }, paths, options });
       const { services } = convertOrRefuse(project, { view, approve: [] });

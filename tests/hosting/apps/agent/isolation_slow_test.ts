@@ -22,7 +22,7 @@ const TARGETS = {
   nodeProcess: "kill -0 $NODE && grep -e --deploys /proc/$NODE/cmdline",
   nodeRoot: "cat /proc/$PPID/root$TOP/data/admin.token",
   objects: "ls ../../objects",
-  otherFiles: "cat $TOP/data/apps/blog/releases/*/services.json",
+  otherFiles: "ls $TOP/data/apps/blog/releases/*/",
   otherVolume: "cat $TOP/data/volumes/blog/posts/data/draft",
   otherLogs: "ls $TOP/data/logs/blog",
   otherSecret: "grep hunter2222 /proc/$BLOG/environ",

@@ -382,6 +382,21 @@ Deno.test("old releases are deleted at once, and an abandoned upload after an ho
   assertEquals(namesIn(`${lab.top}/ada/apps`), [".muster", ".tmp", "state.json"]);
 });
 
+Deno.test("a collection spares a release that is newer than the last keepOnly", async () => {
+  await using lab = new Lab();
+  const ada = await lab.start("ada");
+  await ada.keepOnly([]);
+  lab.write("a", "a");
+  const packed = await lab.pack();
+  await lab.upload("ada", packed);
+  const directory = await ada.materialize(release(1, packed));
+  lab.clock.fire(COLLECT_MS);
+  const unclaimed = `${lab.top}/ada/apps/shop/unclaimed`;
+  const isOver = () => namesIn(unclaimed).length === 0 || !SYSTEM_FILES.info(directory);
+  await eventually("the collection", isOver);
+  assertEquals(namesIn(directory), ["a"]);
+});
+
 Deno.test("an upload outlives an undeployed release with the same files", async () => {
   await using lab = new Lab();
   let ada = await lab.start("ada");

@@ -1,7 +1,8 @@
 /** What an application shares with its hooks, and with the other applications of a cluster. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { type JsonObject, utf8Bytes } from "../../../../lib/base/core/mod.ts";
-import { APP_TABLE_BYTES } from "../../../../lib/hosting/apps/limits.ts";
+import { SMALL_TABLE_BYTES } from "../../../../lib/hosting/apps/limits.ts";
+import { ClusterVersion } from "../../../../lib/cluster/state/mod.ts";
 import { AppTable } from "../../../../lib/hosting/apps/app_table.ts";
 import { assertRun, DAEMON, DeployWorld, inject } from "../deploy_world.ts";
 
@@ -83,6 +84,11 @@ Deno.test("old releases make room in a full table, and a deployed application ca
         return result;
       },
   );
+  // As during an upgrade, the table then has the small size of the etcd backend.
+  const known = Object.getOwnPropertyDescriptor(ClusterVersion.prototype, "known")!;
+  Object.defineProperty(ClusterVersion.prototype, "known", { get: () => 8 });
+  using restore = new DisposableStack();
+  restore.defer(() => Object.defineProperty(ClusterVersion.prototype, "known", known));
   const deploy = (name: string) => {
     const programs = { app: { ...DAEMON, minHealthyMs: 1, env: { A: "x".repeat(60_000) } } };
     const file = { name, programs, install: undefined, migrate: undefined };
@@ -101,5 +107,5 @@ Deno.test("old releases make room in a full table, and a deployed application ca
   assertRun(await deploy("app14"), 1, "the live releases", "900000 bytes");
   for (const name of ["app0", "app13", "app0"]) assertRun(await deploy(name), 0);
   assertEquals((await world.view()).releases.length, 5, "a small application keeps its history");
-  assert(largest <= APP_TABLE_BYTES, `${largest}`);
+  assert(largest <= SMALL_TABLE_BYTES, `${largest}`);
 });

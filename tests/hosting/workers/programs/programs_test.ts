@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import type { ClusterError, Json } from "../../../../lib/base/core/mod.ts";
 import type { Lock } from "../../../../lib/cluster/state/mod.ts";
-import { PROGRAMS } from "../../../../lib/hosting/workers/limits.ts";
+import { NODE_PROGRAMS } from "../../../../lib/hosting/workers/limits.ts";
 import { ProgramMachine } from "./program_machine.ts";
 
 /** The message of an error. */
@@ -35,12 +35,12 @@ Deno.test("a program that cannot be run is refused, and takes nobody's name or p
     const refusal = words(await machine.run(name, options));
     assertEquals(refusal.includes(why), true, refusal);
   }
-  for (let number = 2; number <= PROGRAMS; number++) {
+  for (let number = 2; number <= NODE_PROGRAMS; number++) {
     const made = await machine.run(`p${number}`, { command: ["daemon"], protocol: "none" });
     assertEquals(made instanceof Error, false, words(made));
   }
   const refusal = words(await machine.run("web"));
-  assertEquals(refusal, `This node already runs ${PROGRAMS} programs, which is the limit`);
+  assertEquals(refusal, `This node already runs ${NODE_PROGRAMS} programs, which is the limit`);
   await machine.done(machine.programs.kill(100));
 });
 

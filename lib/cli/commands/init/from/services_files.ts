@@ -39,7 +39,7 @@ export function servicesFiles({ programs, env }: Drafts, report: Report): Servic
     const index = files.indexOf(file);
     if (index === 0) continue;
     const why = rival === undefined
-      ? `a node runs at most ${PROGRAMS} programs`
+      ? `a file has at most ${PROGRAMS} programs`
       : `line ${rival.line} may offer the same services, on another machine or database`;
     report.warn(draft, `is in ${pathOf(index)}, for another node: ${why}`);
   }

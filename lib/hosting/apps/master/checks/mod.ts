@@ -27,7 +27,7 @@ export { checkForwarded, forwardNotes } from "./forwarders.ts";
 export { checkGrant } from "./grant.ts";
 export { checkImageUse } from "./image_use.ts";
 export { checkNameTargets } from "./name_targets.ts";
-export { checkNeighbors, declaredByOthers, sharedHosts } from "./neighbors.ts";
+export { checkNeighbors, declaredByOthers, relatedRecords, sharedHosts } from "./neighbors.ts";
 export { checkPorts, usedPorts } from "./port_owners.ts";
 export { checkSavesData } from "./saved_data.ts";
 export { bindWarnings, checkPrefixes } from "./prefixes.ts";
@@ -42,5 +42,5 @@ export {
   siblingsView,
 } from "./siblings.ts";
 export { checkSiteRaces } from "./site_races.ts";
-export { makeRoom, type Room, withFittingOutput, withoutOldReleases } from "./space.ts";
+export { capacityOf, makeRoom, type Room, withFittingOutput, withoutOldReleases } from "./space.ts";
 export { checkUserPool } from "./user_pool.ts";

@@ -6,7 +6,12 @@ import { type Application, programsOf } from "../../config/mod.ts";
 import { NAMED_CLAIMS } from "../../limits.ts";
 import type { AdviceDetails } from "../../protocol/mod.ts";
 import { type AppRecord, releaseOf, rolloutOf } from "../../records.ts";
+import { appOfProgram } from "../../redirects.ts";
 import type { Placement } from "../../secret_users.ts";
+
+/** The keys of all records with a site, and of those whose site is not only for exact names. */
+const ANY_SITE = "/";
+const WILDCARD = "*";
 
 /** The releases of all applications but `app` that are live, or being rolled out. */
 export function declaredByOthers(app: string, all: Iterable<AppRecord>): Application[] {
@@ -14,6 +19,38 @@ export function declaredByOthers(app: string, all: Iterable<AppRecord>): Applica
     [record.live, rolloutOf(record)?.to ?? null]
       .flatMap((target) => releaseOf(record, target)?.application ?? [])
   );
+}
+
+/**
+ * Finds the records that may matter to an application's view, so that a list need not compare all
+ * pairs: its environments, what it has replaced, and those whose sites may have one of its names.
+ */
+export function relatedRecords(all: readonly AppRecord[]): (record: AppRecord) => AppRecord[] {
+  const keysOf = (record: AppRecord): string[] => {
+    const applications = [...record.releases, rolloutOf(record)?.pending].flatMap((each) =>
+      each?.application ?? []
+    );
+    const sites = applications.flatMap(({ programs }) => Object.values(programs) as Placement[])
+      .flatMap(({ http }) => http ?? []);
+    return [
+      record.name,
+      ...applications.flatMap(({ environmentOf }) => environmentOf ?? []),
+      ...record.redirect ? [appOfProgram(record.redirect.target)] : [],
+      ...sites.flatMap((http) => [ANY_SITE, ...http.hosts ? siteHosts(http) : [WILDCARD]]),
+    ].map((key) => key.startsWith("*") ? WILDCARD : key);
+  };
+  const byKey = new Map<string, Set<AppRecord>>();
+  for (const record of all) {
+    for (const key of keysOf(record)) byKey.set(key, (byKey.get(key) ?? new Set()).add(record));
+  }
+  return (record) => {
+    // Any site is related to the wildcards, and a wildcard to any site.
+    const keys = keysOf(record).map((key) =>
+      key === ANY_SITE ? WILDCARD : key === WILDCARD ? ANY_SITE : key
+    );
+    const related = new Set([...new Set(keys)].flatMap((key) => [...byKey.get(key) ?? []]));
+    return all.filter((each) => related.has(each));
+  };
 }
 
 /**

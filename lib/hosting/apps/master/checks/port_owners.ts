@@ -14,6 +14,7 @@ import {
   publishedPortsOf,
 } from "../../config/mod.ts";
 import { type AppRecord, releaseOf, rolloutOf, type Target } from "../../records.ts";
+import { appOfProgram } from "../../redirects.ts";
 import type { Assignment } from "../../rollout/mod.ts";
 import { declaredByOthers } from "./neighbors.ts";
 
@@ -55,7 +56,9 @@ export function usedPorts(record: AppRecord, apps: Records): Pick<Assignment, "u
   const uses = [record.live, rolloutOf(record)?.to ?? null]
     .flatMap((target) => releaseOf(record, target)?.application.uses ?? []);
   if (uses.length === 0) return {};
-  return { usedPorts: livePorts(apps).filter(({ program }) => uses.includes(program)) };
+  const owners = [...new Set(uses.map(appOfProgram))].flatMap((app) => apps.get(app) ?? []);
+  const ports = owners.flatMap((owner) => portsAt(owner, owner.live));
+  return { usedPorts: ports.filter(({ program }) => uses.includes(program)) };
 }
 
 function boundPorts(application: Application): PrivatePort[] {

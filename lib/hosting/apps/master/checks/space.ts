@@ -1,7 +1,15 @@
 /** Keeps the release table within its size. Only the master decides this, never a replica. */
 import { ClusterError, utf8Bytes } from "../../../../base/core/mod.ts";
+import { PREVIOUS_APPS } from "../../../../base/previous_release/mod.ts";
 import { type Application, needsIsolation } from "../../config/mod.ts";
-import { APP_TABLE_BYTES, LIVE_RELEASES_BYTES, ROLLOUT_BYTES } from "../../limits.ts";
+import type { AppDependencies } from "../../dependencies.ts";
+import {
+  APP_TABLE_BYTES,
+  APPS,
+  NEW_RELEASE_BYTES,
+  ROLLOUT_BYTES,
+  SMALL_TABLE_BYTES,
+} from "../../limits.ts";
 import type { ReleaseImages } from "../../protocol/mod.ts";
 import { type AppRecord, type Release, releaseOf, rolloutOf } from "../../records.ts";
 import { grantingRelease } from "../../rollout/mod.ts";
@@ -10,6 +18,17 @@ import { withoutHooks } from "../starts.ts";
 type Records = ReadonlyMap<string, AppRecord>;
 
 const NOT_KEPT = ["The output is not kept, because the table of releases is full"];
+
+/** A record never changes, and a deploy needs the sizes of all. */
+const SIZES = new WeakMap<AppRecord, { readonly all: number; readonly needed: number }>();
+
+/** How many applications a cluster may have, and how many bytes of records. */
+export function capacityOf(
+  { state, version }: Pick<AppDependencies, "state" | "version">,
+): { readonly apps: number; readonly bytes: number } {
+  if (version.known < 9) return { apps: PREVIOUS_APPS, bytes: SMALL_TABLE_BYTES };
+  return { apps: APPS, bytes: state.log === undefined ? SMALL_TABLE_BYTES : APP_TABLE_BYTES };
+}
 
 /** What has to go before a new release fits. */
 export interface Room {
@@ -27,21 +46,24 @@ export interface Room {
  */
 export function makeRoom(
   apps: Records,
+  tableBytes: number,
   application: Application,
   images: ReleaseImages = {},
 ): Room {
   const trimmed = new Map<string, AppRecord>();
   const deleted: string[] = [];
   const records = () => [...apps.values()].map((record) => trimmed.get(record.name) ?? record);
-  const isFull = () =>
-    bytesOf([...records(), application]) + imageBytes(images) > APP_TABLE_BYTES - ROLLOUT_BYTES;
-  checkFits(apps, application, images);
+  const addedBytes = bytesOf(application) + imageBytes(images);
+  const isFull = () => totalOf(records(), "all") + addedBytes > tableBytes - ROLLOUT_BYTES;
+  checkFits(apps, tableBytes, application.name, addedBytes);
   if (!isFull()) return { trimmed, deleted };
   for (const record of records().filter((each) => !rolloutOf(each) && each.rollouts[0]?.hooks)) {
     trimmed.set(record.name, { ...record, rollouts: record.rollouts.map(withoutHooks) });
   }
-  const rank = (record: AppRecord) =>
-    spareOf(record).some(({ wasLive }) => !wasLive) ? Number.MAX_VALUE : bytesOf(spareOf(record));
+  const rank = (record: AppRecord) => {
+    const { all, needed } = sizesOf(record);
+    return spareOf(record).some(({ wasLive }) => !wasLive) ? Number.MAX_VALUE : all - needed;
+  };
   while (isFull()) {
     const [record] = records().sort((a, b) => rank(b) - rank(a));
     const spare = record === undefined ? [] : spareOf(record);
@@ -64,13 +86,18 @@ export function withoutOldReleases(record: AppRecord, keep = 0): AppRecord {
 }
 
 /** Leaves out a rollout's new output if the table is full: a refused write would stall it. */
-export function withFittingOutput(before: AppRecord, after: AppRecord, apps: Records): AppRecord {
+export function withFittingOutput(
+  before: AppRecord,
+  after: AppRecord,
+  apps: Records,
+  tableBytes: number,
+): AppRecord {
   const [[known], [latest, ...earlier]] = [before.rollouts, after.rollouts];
   if (latest === undefined) return after;
   const failure = known?.failure === null && latest.failure?.output.length && latest.failure;
   const hooks = latest.hooks?.filter((each) => !known?.hooks?.includes(each)) ?? [];
   if (!failure && hooks.length === 0) return after;
-  if (bytesOf([...apps.values(), failure, hooks]) <= APP_TABLE_BYTES) return after;
+  if (totalOf(apps.values(), "all") + bytesOf([failure, hooks]) <= tableBytes) return after;
   const fitted = {
     ...latest,
     ...failure && { failure: { ...failure, output: NOT_KEPT } },
@@ -79,28 +106,35 @@ export function withFittingOutput(before: AppRecord, after: AppRecord, apps: Rec
   return { ...after, rollouts: [fitted, ...earlier] };
 }
 
-/** Only growth is held to `LIVE_RELEASES_BYTES`, so that what is deployed can be deployed again. */
-function checkFits(apps: Records, application: Application, images: ReleaseImages): void {
-  const needed = [...apps.values()].map((record) => ({
-    ...record,
-    releases: record.releases.filter((release) => !spareOf(record).includes(release)),
-    rollouts: record.rollouts.map(withoutHooks),
-  }));
-  const own = apps.get(application.name);
+/** Only growth must leave `NEW_RELEASE_BYTES`, so that what is deployed can be deployed again. */
+function checkFits(apps: Records, tableBytes: number, app: string, addedBytes: number): void {
+  const own = apps.get(app);
   const live = own && releaseOf(own, own.live);
   const replacedBytes = live === undefined ? 0 : bytesOf(live.application) + imageBytes(live);
-  const bytes = bytesOf([...needed, application]) + imageBytes(images);
-  const mayGrow = bytes - replacedBytes <= LIVE_RELEASES_BYTES;
-  if (
-    bytes <= APP_TABLE_BYTES &&
-    (mayGrow || bytesOf(application) + imageBytes(images) <= replacedBytes)
-  ) return;
-  const advice = needed.some(rolloutOf) ? "wait for the other rollouts, " : "";
+  const bytes = totalOf(apps.values(), "needed") + addedBytes;
+  const liveBytes = tableBytes - NEW_RELEASE_BYTES;
+  const mayGrow = bytes - replacedBytes <= liveBytes;
+  if (bytes <= tableBytes && (mayGrow || addedBytes <= replacedBytes)) return;
+  const advice = apps.values().some(rolloutOf) ? "wait for the other rollouts, " : "";
   throw new ClusterError(
     "NO_SPACE",
-    `The services.json files of the live releases would exceed ${LIVE_RELEASES_BYTES} bytes ` +
+    `The services.json files of the live releases would exceed ${liveBytes} bytes ` +
       `together: ${advice}shorten one, or undeploy an application`,
   );
+}
+
+function totalOf(records: Iterable<AppRecord>, which: "all" | "needed"): number {
+  return Iterator.from(records).reduce((sum, record) => sum + sizesOf(record)[which], 0);
+}
+
+/** The bytes of a record, and of what `makeRoom` cannot take from it. */
+function sizesOf(record: AppRecord): { readonly all: number; readonly needed: number } {
+  const sizes = SIZES.get(record) ?? {
+    all: bytesOf(record),
+    needed: bytesOf({ ...withoutOldReleases(record), rollouts: record.rollouts.map(withoutHooks) }),
+  };
+  SIZES.set(record, sizes);
+  return sizes;
 }
 
 /** The releases that nothing runs, newest first. A record is not touched during a rollout. */

@@ -15,4 +15,4 @@ export type { AwakeTime } from "./awake_time.ts";
 export { CopyKeeper, type KeeperDependencies } from "./copy_keeper.ts";
 export { surveyGroups } from "./group_survey.ts";
 export { obsoleteDrains, Placer, type PlacerDependencies } from "./placer.ts";
-export { type Host, Roster } from "./roster.ts";
+export { type Host, reportOn, Roster } from "./roster.ts";

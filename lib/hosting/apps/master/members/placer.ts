@@ -27,7 +27,7 @@ import {
   releaseOf,
   rolloutOf,
 } from "../../records.ts";
-import type { Host, Roster } from "./roster.ts";
+import { type Host, reportOn, type Roster } from "./roster.ts";
 
 /** What a placer reads. */
 export interface PlacerDependencies {
@@ -45,7 +45,6 @@ export interface PlacerDependencies {
 export class Placer {
   readonly #dependencies: PlacerDependencies;
   readonly #since: Millis;
-  readonly #programs = new WeakMap<Application, AppProgram[]>();
   /** Decisions that are being committed. They count as load, so that replacements spread out. */
   readonly #decided = new WeakMap<AppRecord, AppRecord>();
 
@@ -76,11 +75,11 @@ export class Placer {
   /** The input for the live release, which `explain` takes too. */
   liveInput(record: AppRecord): PlacementInput {
     const live = releaseOf(record, record.live);
-    const hasRelease = ({ reports }: Host) =>
-      reports.some(({ app, installed, release }) =>
-        app === record.name && installed.includes(live?.files.id ?? "") &&
-        (release === live?.number || release === rolloutOf(record)?.to?.release)
-      );
+    const hasRelease = (host: Host) => {
+      const { installed = [], release = null } = reportOn(host, record.name) ?? {};
+      return installed.includes(live?.files.id ?? "") &&
+        (release === live?.number || release === rolloutOf(record)?.to?.release);
+    };
     return this.#input(record, live?.application, placementOf(record, record.live), hasRelease);
   }
 
@@ -113,8 +112,8 @@ export class Placer {
     const loadOn = (host: Host) => this.#loadOn(host, record.name);
     const files = rolloutOf(record) ? undefined : releaseOf(record, record.live)?.files.id;
     const candidateOf = (host: Host): Candidate => {
-      const { id, name, tags, isTrusted, reports } = host;
-      const report = reports.find(({ app }) => app === record.name);
+      const { id, name, tags, isTrusted } = host;
+      const report = reportOn(host, record.name);
       const presence = this.#presenceOf(host);
       return {
         id,
@@ -208,11 +207,7 @@ export class Placer {
 
   /** Leaves out those with `once`: between deploys, nothing of them can fail or has to move. */
   #programsOf(application: Application | undefined): AppProgram[] {
-    if (application === undefined) return [];
-    const programs = this.#programs.get(application) ??
-      programsOf(application).filter(({ isOnce }) => !isOnce);
-    this.#programs.set(application, programs);
-    return programs;
+    return application ? programsOf(application).filter(({ isOnce }) => !isOnce) : [];
   }
 }
 

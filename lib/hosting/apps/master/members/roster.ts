@@ -127,6 +127,16 @@ const syncRequest = object({
   ),
 }, { portProblems: array(text(PORT_PROBLEM_CHARACTERS), PORT_PROBLEMS) });
 
+/** The master looks for each application's report at every tick. */
+const INDEXES = new WeakMap<readonly AppReport[], ReadonlyMap<string, AppReport>>();
+
+/** What a member last reported about an application. */
+export function reportOn({ reports }: Pick<Host, "reports">, app: string): AppReport | undefined {
+  const index = INDEXES.get(reports) ?? new Map(reports.map((each) => [each.app, each]));
+  INDEXES.set(reports, index);
+  return index.get(app);
+}
+
 /**
  * The members that accept deploys, from gossip and from their reports to this master. Any member
  * can forge gossip about another, so a report outweighs it.

@@ -1,7 +1,6 @@
 /** What a project's deploy asks of the master before it deploys each application. */
 import { ClusterError } from "../../../../base/core/mod.ts";
 import type { AppSecrets, Staging } from "../../../secrets/mod.ts";
-import { APPS } from "../../limits.ts";
 import { USER_POOL_TAG, writtenTags } from "../../placement/mod.ts";
 import {
   imageFieldsOf,
@@ -30,6 +29,7 @@ export async function projectView(
   apps: Records,
   secrets: AppSecrets | undefined,
   hosts: readonly Host[],
+  mostApps: number,
 ): Promise<ProjectView> {
   await secrets?.refresh();
   // Secrets are *staged* before their rollout, so an interrupted first deploy may leave only them.
@@ -57,7 +57,7 @@ export async function projectView(
     ...formerChanges.length > 0 && { formerChanges: Object.fromEntries(formerChanges) },
     hosts: hosts.map(projectHost),
     canStoreSecrets: secrets !== undefined,
-    freeApps: Math.max(0, APPS - [...apps.values()].filter(countsTowardLimit).length),
+    freeApps: Math.max(0, mostApps - [...apps.values()].filter(countsTowardLimit).length),
   };
 }
 

@@ -19,7 +19,6 @@ import {
   withIsolationMark,
 } from "../../config/mod.ts";
 import type { ReleaseFiles } from "../../files/mod.ts";
-import { APPS } from "../../limits.ts";
 import { checkVotersIsolate, type ReleaseImages, type Remark } from "../../protocol/mod.ts";
 import {
   type AppRecord,
@@ -33,6 +32,7 @@ import { checkNotReplaced } from "../../redirects.ts";
 import { pinnedOf, sharedDirectory } from "../../restarts.ts";
 import type { VolumePlan } from "../../volumes/mod.ts";
 import {
+  capacityOf,
   checkForwarded,
   checkGrant,
   checkImageUse,
@@ -270,8 +270,9 @@ export class ReleaseChecks {
   /** Chooses the old releases to delete, so that the new one fits in the release table. */
   #roomFor(apps: Records, proposal: Proposal): Room {
     const { application } = proposal;
-    checkCount(apps, application);
-    const room = makeRoom(apps, this.stored(application), proposal);
+    const capacity = capacityOf(this.#dependencies);
+    checkCount(apps, application, capacity.apps);
+    const room = makeRoom(apps, capacity.bytes, this.stored(application), proposal);
     const trimsOtherApp = ({ name, releases }: AppRecord) =>
       name !== application.name && releases.length !== apps.get(name)?.releases.length;
     if (!this.#isRestricted || !room.trimmed.values().some(trimsOtherApp)) return room;
@@ -325,14 +326,14 @@ export class ReleaseChecks {
   }
 }
 
-/** Whether a record counts toward the limit of `APPS` applications. */
+/** Whether a record counts toward the limit of applications. */
 export function countsTowardLimit(record: AppRecord): boolean {
   return isDeployed(record) || hasVolumes(record) || Boolean(record.redirect);
 }
 
-function checkCount(apps: Records, application: Application): void {
+function checkCount(apps: Records, application: Application, limit: number): void {
   const others = [...apps.values()].filter((record) => record.name !== application.name);
-  if (others.filter(countsTowardLimit).length < APPS) return;
+  if (others.filter(countsTowardLimit).length < limit) return;
   const advice = others.some(hasVolumes) ? "undeploy one, and delete its volumes" : "undeploy one";
-  throw new ClusterError("NO_SPACE", `A cluster has at most ${APPS} applications: ${advice}`);
+  throw new ClusterError("NO_SPACE", `A cluster has at most ${limit} applications: ${advice}`);
 }

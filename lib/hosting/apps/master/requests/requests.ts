@@ -3,11 +3,17 @@ import { copiedVolume } from "../../copies/mod.ts";
 import {
   type AppReply,
   type AppRequest,
+  pageOf,
   type VolumeView,
   withFilesOf,
 } from "../../protocol/mod.ts";
 import { type AppRecord, isDeployed } from "../../records.ts";
-import { compareWithSiblings, withoutOldReleases } from "../checks/mod.ts";
+import {
+  capacityOf,
+  compareWithSiblings,
+  relatedRecords,
+  withoutOldReleases,
+} from "../checks/mod.ts";
 import { serveDrain } from "./drains.ts";
 import type { Driver, MasterDependencies } from "../driver.ts";
 import { ReleaseChecks } from "./release_checks.ts";
@@ -15,7 +21,7 @@ import { PurgeRequests } from "./purge.ts";
 import { RedirectRequests } from "./redirects.ts";
 import { Resumption } from "./resume.ts";
 import { lostSecretNotes } from "../secret_versions.ts";
-import { checkIdle } from "../starts.ts";
+import { checkIdle, newRecord } from "../starts.ts";
 import { appView, heldView, listedView, pausedView, variablesView } from "../status/mod.ts";
 import { convertNext, VolumeRequests, VolumeRestores } from "../volumes/mod.ts";
 import { ProjectCommands } from "./project_commands.ts";
@@ -69,12 +75,13 @@ export class OperatorRequest {
       record: AppRecord,
       volumes: readonly VolumeView[] = [],
       cron = this.#driver.cron.latest(record.name),
+      related = [...apps.values()],
     ) => {
       const own = volumes.filter(({ app }) => app === record.name);
       const certificates = this.#dependencies.certificates()?.viewsOf(record.name);
       const shown = appView(
         record,
-        [...apps.values()],
+        related,
         roster.hosts(),
         assessment.view(record),
         this.#operator.seesOutput,
@@ -139,12 +146,19 @@ export class OperatorRequest {
       case "variables":
         return variablesView(findDeployed(apps, request.app));
       case "list": {
-        const records = [...apps.values()].filter(isDeployed).sort(compareWithSiblings);
+        const { after = "" } = request;
+        const last = apps.get(after) ?? newRecord(after);
+        const records = [...apps.values()].filter(isDeployed).sort(compareWithSiblings)
+          .filter((each) => compareWithSiblings(last, each) < 0);
+        const relatedTo = relatedRecords([...apps.values()]);
         const all = await volumes.views(records);
         const isolating = roster.hosts().filter(({ isolates }) => isolates).map(({ id }) => id);
         const drained = [...this.#dependencies.table.copy.drains.values()];
+        const views = records.values().map((each) =>
+          listedView(view(each, all, undefined, relatedTo(each)))
+        );
         return {
-          apps: records.map((each) => listedView(view(each, all))),
+          ...request.after === undefined ? { apps: [...views] } : pageOf(views),
           ...isolating[0] && { isolating },
           ...drained[0] && { drained },
           ...hold.isHeld && { isHeld: true },
@@ -153,7 +167,13 @@ export class OperatorRequest {
       case "project": {
         const { secrets, version } = this.#dependencies;
         const view = {
-          ...await projectView(request.project, apps, secrets, roster.hosts()),
+          ...await projectView(
+            request.project,
+            apps,
+            secrets,
+            roster.hosts(),
+            capacityOf(this.#dependencies).apps,
+          ),
           clusterVersion: (await version.read()).current,
         };
         // The member that relayed the request filters by its rights. Only a voting one is trusted

@@ -1,5 +1,5 @@
 import { ClusterError } from "../../../../base/core/mod.ts";
-import { APPS, CANCEL_WAIT_MS } from "../../limits.ts";
+import { CANCEL_WAIT_MS } from "../../limits.ts";
 import {
   type AppReply,
   type AppRequest,
@@ -9,7 +9,7 @@ import {
 } from "../../protocol/mod.ts";
 import { type AppRecord, inProjectOf, type Rollout, rolloutOf } from "../../records.ts";
 import { checkNotReplaced } from "../../redirects.ts";
-import { checkPorts, checkStaysProtected, type Room } from "../checks/mod.ts";
+import { capacityOf, checkPorts, checkStaysProtected, type Room } from "../checks/mod.ts";
 import type { Driver, MasterDependencies } from "../driver.ts";
 import { countsTowardLimit, type Proposal, type ReleaseChecks } from "./release_checks.ts";
 import { checkLatestRollout } from "./purge.ts";
@@ -200,7 +200,9 @@ export class RolloutRequests {
   async #freeRoom(apps: Records, app: string, { trimmed, deleted }: Room): Promise<void> {
     const isEvictable = (other: AppRecord) => other.name !== app && !countsTowardLimit(other);
     // The record of an undeployed application is kept only for those who follow its last rollout.
-    const evicted = apps.size < APPS ? undefined : [...apps.values()].find(isEvictable);
+    const evicted = apps.size < capacityOf(this.#dependencies).apps
+      ? undefined
+      : [...apps.values()].find(isEvictable);
     // The table may have filled up since the plan, whose notes are all that the operator has seen.
     for (const release of deleted) {
       const reason = `The table of releases is full: the deploy of ${app} deletes ${release}`;

@@ -67,7 +67,8 @@ export class VolumeRequests {
   async views(records: readonly AppRecord[]): Promise<VolumeView[]> {
     const wanted = records.filter(hasVolumes);
     if (wanted.length === 0) return [];
-    const hosts = await this.survey(wanted.flatMap(liveOf), { timeoutMs: VOLUME_VIEW_MS });
+    const app = wanted.length === 1 ? wanted[0]?.name : undefined;
+    const hosts = await this.survey(wanted.flatMap(liveOf), { timeoutMs: VOLUME_VIEW_MS, app });
     return wanted.flatMap((record) => this.#viewsOf(record, hosts));
   }
 
@@ -85,7 +86,7 @@ export class VolumeRequests {
     node?: string,
   ): Promise<VolumePlan | undefined> {
     if ((application.volumes ?? node) === undefined && !hasVolumes(record)) return undefined;
-    const hosts = await this.survey([application]);
+    const hosts = await this.survey([application], { app: application.name });
     const newId = () => this.#dependencies.node.ports.ids.next();
     // Programs with `once` are not placed, but have to run beside the volumes too.
     const input = this.#driver.placer.nextInput(record, application);
@@ -122,7 +123,10 @@ export class VolumeRequests {
 
   /** Lists volumes, including those that only a member's disk knows of. */
   async list({ app, sizes = false }: { app?: string; sizes?: boolean }): Promise<VolumeList> {
-    const hosts = await this.survey([...this.#apps.values()].flatMap(liveOf), { counts: sizes });
+    const hosts = await this.survey([...this.#apps.values()].flatMap(liveOf), {
+      counts: sizes,
+      app,
+    });
     const onDisk = hosts.flatMap(({ copies = [], previous = [] }) => [...copies, ...previous])
       .map((copy) => copy.app);
     const names = [...new Set([...this.#apps.keys(), ...onDisk])].sort();
@@ -403,7 +407,10 @@ export class VolumeRequests {
     apps: readonly Application[],
     options?: Parameters<typeof surveyVolumes>[3],
   ): Promise<VolumeHost[]> {
-    return surveyVolumes(this.#dependencies.rpc.client, this.#driver.roster.hosts(), apps, options);
+    const { rpc, version } = this.#dependencies;
+    // A member of 0.8.0 would refuse that field.
+    const app = version.known >= 9 ? options?.app : undefined;
+    return surveyVolumes(rpc.client, this.#driver.roster.hosts(), apps, { ...options, app });
   }
 
   /** The member that an operator names. */

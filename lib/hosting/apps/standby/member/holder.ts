@@ -107,7 +107,12 @@ export class Holder {
   /** Renews the lease and sends rounds, until `context.over` aborts. */
   async run(): Promise<void> {
     if (this.#rounds === undefined) return;
-    const unsubscribe = this.#context.onAssigned.subscribe(() => this.#reportSoon());
+    const { assignment, onAssigned } = this.#context;
+    let known = assignment();
+    const unsubscribe = onAssigned.subscribe(() => {
+      if (assignment() !== known) this.#reportSoon();
+      known = assignment();
+    });
     await Promise.all([this.#rounds.run(), this.#gate?.run(), this.#keepRenewing()]);
     unsubscribe();
     await this.#renewal;

@@ -7,7 +7,7 @@ import {
   readApplication,
   withIsolationMark,
 } from "../../../../../lib/hosting/apps/config/mod.ts";
-import { APP_TABLE_BYTES } from "../../../../../lib/hosting/apps/limits.ts";
+import { SMALL_TABLE_BYTES } from "../../../../../lib/hosting/apps/limits.ts";
 import { checkGrant } from "../../../../../lib/hosting/apps/master/checks/grant.ts";
 import { makeRoom } from "../../../../../lib/hosting/apps/master/checks/space.ts";
 import { newRecord } from "../../../../../lib/hosting/apps/master/starts.ts";
@@ -425,9 +425,13 @@ Deno.test("the grant is the latest deploy of an admin that succeeded", () => {
 });
 
 Deno.test("a full table of releases keeps the grant", () => {
-  const large = { ...changed({}), env: { A: "a".repeat(APP_TABLE_BYTES / 4) } };
+  const large = { ...changed({}), env: { A: "a".repeat(SMALL_TABLE_BYTES / 4) } };
   const marked = withIsolationMark(large);
-  const { deleted } = makeRoom(new Map([["shop", recordOf(large, marked, marked)]]), marked);
+  const { deleted } = makeRoom(
+    new Map([["shop", recordOf(large, marked, marked)]]),
+    SMALL_TABLE_BYTES,
+    marked,
+  );
   assertEquals(deleted, ["release 2 of shop"]);
 });
 
