@@ -91,14 +91,6 @@ export const TASK_POLL_MS = 1_000;
 export const REPOSITORY_ACCESS_BYTES = 262_144;
 /** Milliseconds that a database's status waits for its details, since the primary may be down. */
 export const POSTGRES_STATUS_MS = 5_000;
-/**
- * Milliseconds that a command waits for copies to report to a new master, which takes about 1 s.
- */
-export const COPY_REPORTS_MS = 3_000;
-/** Milliseconds between its checks: each makes the master ask all members. */
-export const COPY_REPORTS_CHECK_MS = 250;
-/** Milliseconds for a link, which may have to wait for a checkpoint. */
-export const POSTGRES_COMMAND_MS = 120_000;
 /** Bytes of a service's init scripts together. They travel as one JSON value, held in memory. */
 export const INIT_SCRIPTS_BYTES = 64 * 2 ** 20;
 /** Milliseconds for a member to list its PostgreSQL packages, which starts Python. */

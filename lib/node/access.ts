@@ -2,6 +2,7 @@ import { appAllows, isAppPrincipal, type ProxyIdentity } from "../hosting/apps/m
 import type { AppCertificates } from "../hosting/certificates/mod.ts";
 import { ClusterError } from "../base/core/mod.ts";
 import type { AccessPolicy, Part } from "../base/part/mod.ts";
+import type { ProjectData } from "../hosting/projects/mod.ts";
 import type { AppSecrets } from "../hosting/secrets/mod.ts";
 
 /** What being secured, or not, contributes to a node. */
@@ -12,6 +13,8 @@ export interface NodeSecurity {
   readonly secrets: AppSecrets | undefined;
   /** Their certificates for HTTPS, likewise. */
   readonly certificates?: AppCertificates;
+  /** What operations on projects need of a secured cluster. */
+  readonly projectData?: ProjectData;
   /** The credentials of a secured node. */
   readonly identity?: ProxyIdentity;
   /** On the master: what a restore has yet to fetch from the repository, for `app` or for all. */

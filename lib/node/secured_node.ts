@@ -84,6 +84,7 @@ export async function startSecuredNode(
         secrets,
         certificates,
         identity,
+        projectData: { secrets, backups },
         unrecovered: (app) => backups.unrecovered(app),
         parts: [security, secrets, certificates, backups, alerts],
       };

@@ -9,6 +9,7 @@ import {
   type RequestTarget,
 } from "../cluster/admin/mod.ts";
 import { APP_TABLE, Apps } from "../hosting/apps/mod.ts";
+import { OPERATION_TABLE, Projects } from "../hosting/projects/mod.ts";
 import { Bootstrap, OtherClusters, Reception } from "../cluster/bootstrap/mod.ts";
 import { type Leadership, VoterNames } from "../cluster/consensus/mod.ts";
 import { MembershipService } from "../cluster/membership/mod.ts";
@@ -77,6 +78,7 @@ export const OWN_TABLES: readonly TableKind[] = [
   HOLD_TABLE,
   VERSION_TABLE,
   HEALTH_TABLE,
+  OPERATION_TABLE,
   ...RETIRED_GATES.map(featureGate),
 ];
 
@@ -130,6 +132,8 @@ export interface OwnParts {
   readonly transactions: Transactions;
   /** Deployed applications. */
   readonly apps: Apps;
+  /** Operations on projects. */
+  readonly projects: Projects;
   /** Counts the calls served. */
   readonly stats: ServiceStats;
   /** Remembers when problems began. */
@@ -247,6 +251,7 @@ export function compose(
     parts.queues,
     parts.transactions,
     parts.apps,
+    parts.projects,
     relayedRequests(target, node.options.certified?.kind, () => parts.workers.applyConfig()),
     parts.health,
     new MetricsService(node.ports, () => all, () => parts.health.wake()),
@@ -439,7 +444,7 @@ function composeParts(
   const transactions = new Transactions(node, { ...cluster, services, queues }, settings);
   const secrets = () => later.security().secrets;
   const certificates = () => later.security().certificates;
-  const apps = new Apps(
+  const apps: Apps = new Apps(
     node,
     tags,
     {
@@ -449,12 +454,15 @@ function composeParts(
       workers,
       queues,
       certificates,
+      projects: () => projects,
       identity: () => later.security().identity,
       unrecovered: async (app) => await later.security().unrecovered?.(app) ?? [],
       hasExternalQueues: () => later.supplies().queueEngine !== undefined,
     },
     secrets,
   );
+  const data = () => later.security().projectData;
+  const projects = new Projects(node, { ...cluster, version, apps, members, data });
   const disk = new DiskWatch(node, membership);
   const stats = new ServiceStats(ports.clock, registry, services);
   const health = new HealthWatch(node, { ...cluster, members, version, apps });
@@ -484,6 +492,7 @@ function composeParts(
     queues,
     transactions,
     apps,
+    projects,
     stats,
     health,
     history,

@@ -158,6 +158,10 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
   backups: `streams transport rpc part membership/swim membership consensus state/store state
     security secrets certificates apps/config apps/files apps/placement apps workers`,
   postgres: "apps/config apps/files",
+  procedures: "streams rpc client apps postgres",
+  projects:
+    `streams wire rpc part consensus state/store state client secrets apps/files apps backups
+    procedures`,
 
   // monitoring
   metrics: "wire part",
@@ -175,10 +179,10 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
     health history`,
   node: `streams wire transport rpc part membership/swim membership consensus state/store bootstrap
     state security services admin tutorial pubsub middleware queues transactions secrets
-    certificates workers apps backups metrics health_watch history alerts`,
+    certificates workers apps backups projects metrics health_watch history alerts`,
   cli: `streams wire rehearsal security/rules state/store state pubsub/fanout pubsub queues
     transactions client etcd logs secrets certificates workers apps/config apps/files apps backups
-    postgres health alerts tracing console_api node routes exclusions`,
+    postgres procedures projects health alerts tracing console_api node routes exclusions`,
   "main.ts": "web apps backups cli",
   "mod.ts": `wire security/rules state queues transactions client etcd tracing connect console_api
     node`,

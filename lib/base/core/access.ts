@@ -74,9 +74,6 @@ export interface ProgramToken {
 /** The prefix of a program's principal. */
 export const PROGRAM_PRINCIPAL = "program:";
 
-/** Precedes a client's principal in the owner of a lease that the master holds for that client. */
-export const DELEGATED_PRINCIPAL = "for:";
-
 /** For requests that only require authentication. */
 export const NO_NEEDS: readonly Need[] = [];
 /** For requests that change access control. */

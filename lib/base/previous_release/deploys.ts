@@ -3,11 +3,13 @@
 /** Without this in the reply to its report, a member omits `needsRestart` and `noteCode`. */
 export const ACCEPTS_NEEDS_RESTART = { acceptsNeedsRestart: true } as const;
 
-/**
- * Without this in a project's `plan` request, the master refuses to turn off an image's users and
- * health checks. The `plan` operation accepts the field only for such a command.
- */
-export const KNOWS_CHOICES = { knowsChoices: true } as const;
+/** For a command on a project, which a member of 0.8.0 does not know. */
+export const PROJECTS_NEED_UPGRADE =
+  "A command on a project needs Muster 0.9.0 on every member: finish the upgrade";
+
+/** The answer to the first request of 0.8.0's commands on a project, which is `lock-project`. */
+export const PROJECTS_NEED_COMMAND =
+  "The master runs a project's operations now, which needs the muster command of 0.9.0";
 
 /** The first release that refuses to deploy a value like `${NAME}` in `env`. */
 export const REFUSES_REFERENCES = "0.9.0";

@@ -20,9 +20,10 @@ export {
 } from "./capabilities.ts";
 export {
   ACCEPTS_NEEDS_RESTART,
-  KNOWS_CHOICES,
   MOVE_NEEDS_UPGRADE,
   PREVIOUS_APPS,
+  PROJECTS_NEED_COMMAND,
+  PROJECTS_NEED_UPGRADE,
   REFUSES_REFERENCES,
   withVersionMarks,
 } from "./deploys.ts";

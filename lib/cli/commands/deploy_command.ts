@@ -22,6 +22,7 @@ const EXPLICIT_FLAGS: readonly Flag[] = [
     summary: "let this service lose a domain or standby, or change its database login",
   },
   { name: "replace-secrets", summary: "let the Compose file replace secrets that you set" },
+  { name: "cancel", summary: "stop the project's deploy at its next safe point" },
 ].map((flag) => ({ ...flag, ignoresVariable: true }));
 
 const PROJECT_FLAGS: readonly Flag[] = [...COMPOSE_FLAGS, ...EXPLICIT_FLAGS];
@@ -32,13 +33,14 @@ export const deployCommand: Command = {
   usage: [
     ...appCommand.usage,
     "deploy FILE [--file FILE] [--project PROJECT] [--profile NAME] [--env-file FILE] [--prune]",
+    "deploy --project PROJECT --cancel",
   ],
   flags: [...appCommand.flags, ...PROJECT_FLAGS],
   details: `${appCommand.details}\n` +
     "FILE is a Compose file. You can also give a DIR that has a Compose file and no " +
     "services.json. Each service becomes the application PROJECT-SERVICE, and only those that " +
-    "have changed are deployed. After a failure or an interruption, run the command again to " +
-    "continue.",
+    "have changed are deployed. The master runs the deploy, so Ctrl-C only stops following it, " +
+    "and the same command follows it again.",
   examples: [
     ...appCommand.examples ?? [],
     ["muster deploy compose.yaml --project shop", "every service of a Compose file"],
@@ -49,12 +51,14 @@ export const deployCommand: Command = {
     }
     const stray = PROJECT_FLAGS.find(({ name }) => hasFlag(args, name));
     if (stray === undefined) return await appCommand.run(args, context);
-    throw new UsageError(`--${stray.name} is for a Compose file: muster deploy compose.yaml`);
+    const advice = stray.name === "cancel" ? "rollback APP --cancel" : "deploy compose.yaml";
+    throw new UsageError(`--${stray.name} is for a Compose file: muster ${advice}`);
   },
 };
 
 async function namesProject(args: ParsedArguments): Promise<boolean> {
   if (args.positionals.length === 0 && hasFlag(args, "file")) return true;
+  if (args.isOn("cancel") && hasFlag(args, "project")) return true;
   const path = args.positionals[0] || ".";
   if (/(^|[./])services\.json$/.test(path) || isFile(`${path}/services.json`)) return false;
   if (/\.ya?ml$/.test(path)) return true;

@@ -1,64 +1,18 @@
-/** Recognizes the servers of `muster postgres`, and asks for their databases and archives. */
-import { type Clock, ClusterError, type Millis, sleep } from "../../base/core/mod.ts";
+/** Asks the servers of `muster postgres` for their databases and archives. */
+import { ClusterError, type Millis } from "../../base/core/mod.ts";
 import type { Send } from "../../base/core/shapes/mod.ts";
 import { primaryOf } from "../../hosting/apps/copies/mod.ts";
-import {
-  type AppView,
-  DATABASE_USAGE_SERVICE,
-  isPostgresRelease,
-  type ReplicationView,
-  type ServerUsage,
-  type VolumeView,
-} from "../../hosting/apps/protocol/mod.ts";
+import { DATABASE_USAGE_SERVICE, type ServerUsage } from "../../hosting/apps/protocol/mod.ts";
 import {
   type ArchiveView,
   BACKUPS_SERVICE,
   type BackupStatus,
 } from "../../hosting/backups/protocol/mod.ts";
+import type { Database } from "../../hosting/procedures/mod.ts";
 import type { FailoverClient } from "../../messaging/client/mod.ts";
-import { COPY_REPORTS_CHECK_MS, COPY_REPORTS_MS } from "../limits.ts";
 
 /** What these requests need of a client. */
 export type Caller = Pick<FailoverClient, "call" | "askMaster">;
-
-/** An application that `muster postgres create` has deployed. */
-export interface Database {
-  readonly view: AppView;
-  readonly volume: VolumeView;
-  readonly replication: ReplicationView;
-  /** Where clients reach the primary. */
-  readonly port: number;
-}
-
-/** Returns the application as a database, or `undefined` if it is not one. */
-export function databaseIn(view: AppView): Database | undefined {
-  const live = view.releases.find(({ number }) => number === view.live);
-  const volume = view.volumes?.find(({ name }) => name === "data");
-  const port = view.privatePorts?.[0]?.port;
-  if (!live || !isPostgresRelease(live) || !volume?.replication || !port) return undefined;
-  return { view, volume, replication: volume.replication, port };
-}
-
-/**
- * The databases among the applications that `fetch` returns. A master that has just been elected
- * knows no primary and no ready replica, so this waits a little for the members' reports.
- */
-export async function onceReported(
-  clock: Clock,
-  fetch: () => Promise<readonly AppView[]>,
-): Promise<Database[]> {
-  let giveUpAt: Millis | undefined;
-  while (true) {
-    const databases = (await fetch()).flatMap((view) => databaseIn(view) ?? []);
-    // The first request may itself have waited for the election.
-    giveUpAt ??= clock.now() + COPY_REPORTS_MS;
-    const copies = databases.flatMap(({ replication }) => replication.copies);
-    if (!copies.some(({ isUnreported }) => isUnreported) || clock.now() >= giveUpAt) {
-      return databases;
-    }
-    await sleep(clock, COPY_REPORTS_CHECK_MS);
-  }
-}
 
 /** The status of the backups, or the error that has prevented it. */
 export function backupStatus(

@@ -1,10 +1,4 @@
-import {
-  type Clock,
-  DELEGATED_PRINCIPAL,
-  type Millis,
-  PROGRAM_PRINCIPAL,
-  sleep,
-} from "../../base/core/mod.ts";
+import { type Clock, type Millis, PROGRAM_PRINCIPAL, sleep } from "../../base/core/mod.ts";
 import type { SharedState } from "../state/mod.ts";
 import { rulesOf } from "./client_sessions.ts";
 import { LEASE_REVIEW_MS, RuleRights, TOKEN_LOOK_MS } from "./rules/mod.ts";
@@ -55,8 +49,6 @@ export class LeaseReview {
     for (const { lease, owner, locks } of [...await this.#state.ownedLeases()]) {
       // Only a program's own node knows its token. Its leases expire once it has stopped.
       if (owner.startsWith(PROGRAM_PRINCIPAL)) continue;
-      // Each renewal of such a lease checks the client's rights.
-      if (owner.startsWith(DELEGATED_PRINCIPAL)) continue;
       const known = tokens.find(owner.replace("client:", ""));
       const rights = new RuleRights(known === undefined ? [] : rulesOf(known));
       const isAllowed = known !== undefined &&

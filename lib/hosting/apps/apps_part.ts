@@ -29,7 +29,13 @@ import { STORE_SERVICE, type StoreCall, type StoreReply } from "./patroni_store/
 import type { Commands, CommandSource } from "./exec/mod.ts";
 import type { AppDependencies } from "./dependencies.ts";
 import { DEPLOY_CALL_MS, REMOVAL_CHECK_MS, STREAM_READ_PAUSE_MS } from "./limits.ts";
-import type { Driver, MasterDependencies, VolumeRestores } from "./master/mod.ts";
+import type {
+  Driver,
+  MasterDependencies,
+  Operator,
+  RedirectRequests,
+  VolumeRestores,
+} from "./master/mod.ts";
 import {
   APPLICATIONS,
   type AppOp,
@@ -44,6 +50,7 @@ import {
   EXEC_SERVICE,
   type ExecRequest,
   type ExecResult,
+  FILES_FETCH_SERVICE,
   FILES_READ_SERVICE,
   FILES_SERVICE,
   IMAGE_CHECK_SERVICE,
@@ -124,6 +131,9 @@ export class Apps implements Part {
       if (request.op !== "read") return this.#accepted().files.serve(request, call);
       throw new ClusterError("FORBIDDEN", "Files can be read only by members");
     }),
+    ...FILES_FETCH_SERVICE.offer(({ app, files, sources }, { signal }) =>
+      this.#accepted().files.keepUpload(app, files, { sources: sources as NodeId[], signal })
+    ),
     ...FILES_READ_SERVICE.offer((request, call) => this.#accepted().files.serveRead(request, call)),
   };
   /** Tells the secrets part which members need which secret. */
@@ -285,11 +295,21 @@ export class Apps implements Part {
     return this.#accepting;
   }
 
-  /** On the master: the records, the members and their volumes, for backups. */
-  async onMaster(): Promise<{ driver: Driver; restores: VolumeRestores }> {
+  /** On the master: the records, the members and their volumes, for backups and projects. */
+  async onMaster(): Promise<
+    { driver: Driver; restores: VolumeRestores; redirects: RedirectRequests }
+  > {
     const driver = await this.#driver.begin();
-    const { VolumeRestores } = await import("./master/mod.ts");
-    return { driver, restores: new VolumeRestores(this.#dependencies, driver) };
+    const { RedirectRequests, VolumeRestores } = await import("./master/mod.ts");
+    const restores = new VolumeRestores(this.#dependencies, driver);
+    return { driver, restores, redirects: new RedirectRequests(this.#dependencies, driver) };
+  }
+
+  /** On the master: serves a request whose rights have been checked. */
+  async serve(request: AppRequest, operator: Operator): Promise<AppReply> {
+    const driver = await this.#driver.begin();
+    const { OperatorRequest } = await import("./master/mod.ts");
+    return await new OperatorRequest(this.#dependencies, driver, operator).serve(request);
   }
 
   /** The master's code is large, so it is preloaded only if a member accepts deploys. */
@@ -374,8 +394,6 @@ export class Apps implements Part {
     { request, ...relayed }: Relayed,
     { from, signal }: ServedCall,
   ): Promise<AppReply> {
-    const driver = await this.#driver.begin();
-    const { OperatorRequest } = await import("./master/mod.ts");
     // A member that may not vote is not believed about its client's rights.
     const mayVote = this.#below.consensus.electorate.mayVote(from as NodeId);
     const operator = {
@@ -384,7 +402,7 @@ export class Apps implements Part {
       isViaVoter: mayVote,
       signal,
     };
-    return await new OperatorRequest(this.#dependencies, driver, operator).serve(request);
+    return await this.serve(request, operator);
   }
 
   async #relayCommand(request: ExecRequest, call: ServedCall): Promise<ExecResult | TunnelResult> {
@@ -428,6 +446,8 @@ export class Apps implements Part {
 
   async #mayRead(id: NodeId, app: string): Promise<boolean> {
     const driver = await this.#driver.begin();
+    // An operation's uploads are read before their applications have records.
+    if (driver.roster.isTrusted(id)) return true;
     const record = (await driver.read()).get(app);
     const host = driver.roster.host(id);
     return record !== undefined && host !== undefined && isAdmitted(record, host);

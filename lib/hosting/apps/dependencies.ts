@@ -36,8 +36,20 @@ export interface AppDependencies {
   readonly unrecovered: (app?: string) => Promise<string[]>;
   /** The certificates for HTTPS, which only a secured cluster has. */
   readonly certificates: () => AppCertificates | undefined;
-  /** The node's credentials, likewise. */
+  /** The operations on projects, which build on deploys. */
+  readonly projects: () => ProjectOperations;
+  /** The node's credentials. Only a secured node has them. */
   readonly identity: () => ProxyIdentity | undefined;
+}
+
+/** What deploys need to know of the operations on projects. */
+export interface ProjectOperations {
+  /** Whether a project has one in progress, by the local copy. */
+  isOperating(project: string): boolean;
+  /** Likewise, unless a step of that keeps failing. */
+  isProgressing(project: string): boolean;
+  /** On the master: goes on with those that an earlier master has left. */
+  takeOver(): Promise<void>;
 }
 
 /** What the traffic between hosts needs of a secured node's credentials. */

@@ -63,6 +63,7 @@ export {
   appAllows,
   type AppDependencies,
   isAppPrincipal,
+  type ProjectOperations,
   type ProxyIdentity,
 } from "./dependencies.ts";
 export type { ProxyPortOptions } from "./peers/mod.ts";

@@ -21,7 +21,7 @@ import { BACKUPS_TABLE, type BackupsTable, type BackupsWrite } from "./backups_t
 import type { BackupsParts } from "./dependencies.ts";
 import { BACKUP_JOBS_SERVICE } from "./jobs.ts";
 import { BACKUPS_TICK_MS } from "./limits.ts";
-import type { BackupMaster } from "./master/mod.ts";
+import type { BackupCaller, BackupMaster } from "./master/mod.ts";
 import type { MemberJobs } from "./member/mod.ts";
 import {
   BACKUP_OPERATIONS,
@@ -30,6 +30,7 @@ import {
   BACKUPS_SERVICE,
   type BackupStatus,
   type PendingPart,
+  type TaskResults,
 } from "./protocol/mod.ts";
 import type { ResticHost } from "./repository/mod.ts";
 import { type BackupReply, BACKUPS_MASTER_SERVICE, RECOVERY_SERVICE } from "./services.ts";
@@ -110,6 +111,16 @@ export class Backups implements Part {
     return (await this.#status(true)).pending
       .filter(({ app }) => app === undefined || app === (wanted ?? app))
       .map(({ part, problem }) => problem ? `${part}: ${problem}` : part);
+  }
+
+  /** On the master: runs a task for a project's restore. */
+  async perform<Op extends "restore-volume" | "replay">(
+    op: Op,
+    fields: Omit<BackupRequest<Op>, "op" | "task">,
+    caller: BackupCaller,
+  ): Promise<TaskResults[Op]> {
+    const request = { ...fields, op, task: this.#node.ports.ids.next() } as BackupRequest<Op>;
+    return await (await this.#master.begin()).perform(request, caller) as TaskResults[Op];
   }
 
   async #run(signal: AbortSignal): Promise<void> {

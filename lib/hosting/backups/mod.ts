@@ -26,4 +26,5 @@
 export { Backups } from "./backups.ts";
 export { BACKUPS_TABLE } from "./backups_table.ts";
 export type { BackupsParts } from "./dependencies.ts";
+export type { BackupCaller } from "./master/mod.ts";
 export type { ArchiveState } from "./status.ts";

@@ -30,8 +30,6 @@ export interface Staging {
   readonly isDryRun: boolean;
   /** Whether its token lacks `admin`. */
   readonly isRestricted: boolean;
-  /** The project's lock, if the deploy holds it. */
-  readonly lock?: { readonly project: string; readonly lease: number };
 }
 
 /** Where the latest value of a secret came from. */

@@ -82,6 +82,8 @@ export interface SecretsStaged {
   readonly added: readonly string[];
   /** What the values add to the table. */
   readonly growth: SecretsGrowth;
+  /** After `stage`: the latest version of each of these secrets. */
+  readonly versions: SecretVersions;
 }
 
 /** Throws `BAD_REQUEST` for an invalid name. The error omits it, since it may be `NAME=value`. */
@@ -139,10 +141,7 @@ const rights = [{
 export const SECRET_OPERATIONS = {
   set: { request: object({ app, values }, { keep: boolean }), reply: reply<SecretsSet>(), rights },
   stage: {
-    request: object({ app, project: app, values }, {
-      replace: boolean,
-      lock: object({ project: app, lease: integer(1) }),
-    }),
+    request: object({ app, project: app, values }, { replace: boolean }),
     reply: reply<SecretsStaged>(),
     rights,
   },

@@ -91,8 +91,8 @@ export class Secrets implements Part, AppSecrets, SealedData {
     below.consensus.onApplied.subscribe(() => this.#follow());
   }
 
-  /** @internal On the master: direct access, which only backups and alerts have. */
-  get writer(): Pick<SecretsWriter, "set" | "delete" | "export" | "import"> {
+  /** @internal On the master: direct access, which only backups, alerts and projects have. */
+  get writer(): Pick<SecretsWriter, "set" | "stage" | "delete" | "export" | "import"> {
     return this.#writer;
   }
 
@@ -103,7 +103,7 @@ export class Secrets implements Part, AppSecrets, SealedData {
     return this.#table.copy.latest(owner);
   }
 
-  /** @internal Decrypts a credential from `own`, if this member has the key. Needs no quorum. */
+  /** @internal Decrypts an owner's latest value, if this member has the key. Needs no quorum. */
   ownValue(owner: string, name: string): string | undefined {
     const { key } = this.#table.copy;
     const row = this.#table.copy.latest(owner).find((each) => each.name === name);

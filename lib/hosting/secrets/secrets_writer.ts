@@ -275,7 +275,10 @@ export class SecretsWriter {
     if (!isDryRun && put.length + drop.length > 0) {
       await this.#write(table, key, { revision: version, put, drop });
     }
-    return { changed, added: added.map(([name]) => name), growth };
+    const latest = latestOf([...kept, ...put])
+      .filter((row) => row.app === app && Object.hasOwn(staged.values, row.name));
+    const versions = Object.fromEntries(latest.map(({ name, version }) => [name, version]));
+    return { changed, added: added.map(([name]) => name), growth, versions };
   }
 
   /**

@@ -37,6 +37,7 @@ export interface ClusterContext extends DownMembers {
 export function appSymptoms(app: AppView, context: ClusterContext): Symptom[] {
   const faults = [
     ...failedRollout(app),
+    ...stuckRestore(app),
     ...(app.volumes ?? []).flatMap((volume) => [...volumeFaults(app, volume, context)]),
     ...keptRoundAdvice(app),
     ...adviceFor(app),
@@ -93,6 +94,17 @@ function* failedRollout(app: AppView): Iterable<Fault> {
     message: `${app.name}: ${failures.map(({ message }) => message).join(". ")}`,
     since: app.rollout?.failure ? app.rollout.endedAt ?? undefined : undefined,
     next: command("releases", app.name),
+  };
+}
+
+/** The master retries a restore that fails halfway, and nobody may be following it. */
+function* stuckRestore(app: AppView): Iterable<Fault> {
+  if (!app.isRestoreStuck) return;
+  yield {
+    code: "RESTORE_STUCK",
+    subject: appSubject(app),
+    message: `${app.name} is paused, because the restore of its project has failed halfway`,
+    next: command("volume", "restore", "--project", app.project ?? ""),
   };
 }
 

@@ -50,6 +50,7 @@ const TRAITS = {
   APP_FAILING: { severity: "warning", inPlannedWork: "outage" },
   DEPENDENCY_DOWN: { severity: "critical", inPlannedWork: "outage" },
   ROLLOUT_FAILED: { severity: "warning" },
+  RESTORE_STUCK: { severity: "critical" },
   CRON_FAILED: { severity: "warning", rules: ["CronFailed"] },
   CRON_BLOCKED: { severity: "warning", rules: ["CronBlocked"], inPlannedWork: "outage" },
   HTTPS_ORDER_FAILING: { severity: "warning", rules: ["HttpsOrderFailing"] },

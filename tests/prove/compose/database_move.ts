@@ -1,10 +1,11 @@
 /**
  * Turns `replicated` on for Miniflux under writes: once on one server that then grows to three, and
- * then with a SIGKILL of the command, or of the master, at each step of the move.
+ * then with a SIGKILL of the command and the master at each step of the move, and of a restore.
  *
  * @module
  */
 import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import type { OperationView } from "../../../lib/hosting/projects/protocol/mod.ts";
 import type { Fleet } from "../images/fleet.ts";
 import { CommandLineWatch } from "../machines/command_line_watch.ts";
 import { Rows } from "../machines/django.ts";
@@ -22,21 +23,24 @@ import {
 } from "./projects.ts";
 
 const SERVER = "pg-feeds-db";
+const RESTORE = "muster volume restore --project feeds --yes";
 const REPLICATE = deployCommand(FEEDS, "replicated.yaml");
 /** This cluster has neither alerts nor backups. */
 const ADVICE = ["NO_CHANNEL", "NO_BACKUPS"];
+/** For an operation to end on busy hosts. */
+const OPERATION_MS = 600_000;
 /** Further rows, so that copying and comparing last long enough to be hit. */
 const BALLAST_ROWS = 300_000;
 const ADD_BALLAST =
   `CREATE TABLE ballast AS SELECT n, md5(n::text) FROM generate_series(1, ${BALLAST_ROWS}) n`;
 
-/** A step of the move, and the shell condition that shows it. The deploy prints to `output`. */
+/** A step, and the shell condition that shows it. The command prints to `output`. */
 interface Step {
   readonly name: string;
   readonly condition: string;
 }
 
-const STEPS: readonly Step[] = [
+const MOVE_STEPS: readonly Step[] = [
   { name: "the server's start", condition: "grep 'The deploy of release' output" },
   { name: "the server's setup", condition: "pgrep -f 'service receiv[e]'" },
   { name: "the trial", condition: "pgrep -f 'moving tr[y]'" },
@@ -46,7 +50,12 @@ const STEPS: readonly Step[] = [
   { name: "the clients' start", condition: "grep 'now serves the clients' output" },
 ];
 
-type Victim = "command" | "master";
+const RESTORE_STEPS: readonly Step[] = [
+  { name: "the replay", condition: "grep 'returns to' output && pgrep -f 'replay/mai[n]'" },
+  { name: "the pause", condition: "grep 'is paused until' output" },
+  { name: "the load", condition: "pgrep -f 'loading loa[d]'" },
+  { name: "the clients' start", condition: "grep 'Restored postgres' output" },
+];
 
 /** Proves that the project always ends up on exactly one database, with every acknowledged row. */
 export async function proveDatabaseMove(fleet: Fleet): Promise<void> {
@@ -61,9 +70,9 @@ export async function proveDatabaseMove(fleet: Fleet): Promise<void> {
   await moveOnOneServer();
   await grow();
   await tryOldVolume();
-  for (const victim of ["command", "master"] as const) {
-    for (const step of STEPS) await interrupt(victim, step);
-  }
+  for (const step of MOVE_STEPS) await interruptMove(step);
+  await fleet.backUpTo(await lab.server("nas"));
+  for (const step of RESTORE_STEPS) await interruptRestore(step);
   assertEquals([...commandLines.matches], []);
   await assertNoPasswordShown(lab);
   lab.passed("no password is in a sampled command line, Muster's output, a log, or a node's file");
@@ -106,47 +115,44 @@ export async function proveDatabaseMove(fleet: Fleet): Promise<void> {
     lab.passed(`no removed line or rollback serves the old volume: ${summary}`);
   }
 
-  /** A move that has got as far as the switch cannot be repeated, so the project is replaced. */
-  async function interrupt(victim: Victim, step: Step): Promise<void> {
-    if (await databaseInUse() === "server") {
-      await laptop.run("muster undeploy --project feeds --purge --yes");
-      await startAfresh();
-    }
-    let code = 0;
-    const summary = await rows.during(servers, async () => {
-      code = await deployAndKill(victim, step);
-    });
-    const database = await databaseInUse();
-    assert(code !== 0 || database === "server", "The deploy has succeeded without a move");
-    lab.passed(
-      `the ${victim} is killed at ${step.name}. Exit code ${code}; on the ${database}; ${summary}`,
-    );
-    if (database === "server") await repeatDeploy();
-  }
-
-  /** Returns the deploy's exit code. */
-  async function deployAndKill(victim: Victim, { condition }: Step): Promise<number> {
-    const master = await findMaster();
-    await laptop.run("cd /srv/feeds; rm -f ended; : > output");
-    const deploying = laptop.attempt(`${REPLICATE} > output 2>&1 & echo $! > pid
-      wait $! && code=0 || code=$?; touch ended; cat output; exit $code`);
-    await sh(`cd ${laptop.machine.root}/srv/feeds
-      until ${condition}; do [ ! -e ended ] || { cat output; exit 1; }; sleep 0.05; done`);
-    if (victim === "command") await laptop.run("kill -KILL $(cat /srv/feeds/pid)");
-    else await master.run("systemctl kill --signal KILL --kill-whom main muster");
-    return (await deploying).code;
-  }
-
-  async function repeatDeploy(): Promise<void> {
-    const summary = await rows.during(servers, async () => {
-      await clusterOf(laptop, servers);
-      await laptop.run(REPLICATE);
-      await settledPrimary(laptop, servers, SERVER);
-    });
+  async function interruptMove(step: Step): Promise<void> {
+    await laptop.run("muster undeploy --project feeds --purge --yes");
+    await startAfresh();
+    const summary = await rows.during(servers, () => runAndKill(REPLICATE, step));
     assertEquals(await databaseInUse(), "server");
     assertMatch(await laptop.run(`${REPLICATE} 2>&1`), /app, db unchanged|db, app unchanged/);
+    await settledPrimary(laptop, servers, SERVER);
     await awaitNoProblem(laptop, ADVICE);
-    lab.passed(`the repeated deploy succeeds: ${summary}`);
+    lab.passed(`the move ends by itself after a kill at ${step.name}: ${summary}`);
+  }
+
+  async function interruptRestore(step: Step): Promise<void> {
+    await laptop.backUp();
+    await sql("DELETE FROM ballast WHERE n > 10");
+    await runAndKill(RESTORE, step);
+    assertEquals(await databaseInUse(), "server");
+    const summary = await rows.during(servers, () => awaitNoProblem(laptop, ADVICE));
+    lab.passed(`the restore ends by itself after a kill at ${step.name}: ${summary}`);
+  }
+
+  /** Kills the command and then the master, and waits until the operation has done all its steps. */
+  async function runAndKill(command: string, { condition }: Step): Promise<void> {
+    const master = await findMaster();
+    await laptop.run("cd /srv/feeds; rm -f ended; : > output");
+    const running = laptop.attempt(`cd /srv/feeds; ${command} > output 2>&1 & echo $! > pid
+      wait $!; touch ended; cat output`);
+    await sh(`cd ${laptop.machine.root}/srv/feeds
+      until ${condition}; do [ ! -e ended ] || { cat output; exit 1; }; sleep 0.05; done`);
+    await laptop.run("kill -KILL $(cat /srv/feeds/pid)");
+    await master.run("systemctl kill --signal KILL --kill-whom main muster");
+    await running;
+    const follow = `muster call muster.projects '{"op":"follow","project":"feeds"}'`;
+    const { steps } = await until(async () => {
+      const operation: OperationView = JSON.parse(await laptop.run(follow));
+      assert(operation.endedAt !== null, JSON.stringify(operation));
+      return operation;
+    }, OPERATION_MS);
+    assertEquals(steps.filter(({ state }) => state !== "done"), []);
   }
 
   /** Only the container's user is a superuser. The container runs if and only if it is in use. */

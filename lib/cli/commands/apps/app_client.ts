@@ -1,4 +1,3 @@
-import type { Send } from "../../../base/core/shapes/mod.ts";
 import {
   APPLICATIONS,
   type AppReply,
@@ -7,6 +6,7 @@ import {
 } from "../../../hosting/apps/protocol/mod.ts";
 import { FailoverClient } from "../../../messaging/client/mod.ts";
 import type { ClusterError, Millis } from "../../../base/core/mod.ts";
+import type { Send } from "../../../base/core/shapes/mod.ts";
 import type { ClusterTarget } from "../../access/with_client.ts";
 import { APP_REQUEST_MS } from "./limits.ts";
 
@@ -47,6 +47,12 @@ export class AppClient implements AsyncDisposable {
     const send: Send = (service, body) => this.client.askMaster(service, body, patience, waitMs);
     if (request.op === "list") return await wholeList(send) as AppReply<Request["op"]>;
     return await APPLICATIONS.call<Request["op"]>(request, send);
+  }
+
+  /** Sends likewise to another service of the master, which may hold a request for `waitMs`. */
+  toMaster(timeoutMs: Millis = this.#timeoutMs, waitMs?: Millis): Send {
+    const patience = { timeoutMs, signal: this.signal };
+    return (service, body) => this.client.askMaster(service, body, patience, waitMs);
   }
 
   /** Disconnects. */

@@ -1,10 +1,14 @@
 import {
   type AppRequest,
   FOLLOW_WAIT_MS,
-  type ProjectLock,
   type RolloutView,
 } from "../../../hosting/apps/protocol/mod.ts";
 import { FailoverClient } from "../../../messaging/client/mod.ts";
+import {
+  clusterPrograms,
+  type MemberProgram,
+  type SurveyAccess,
+} from "../../../messaging/client/surveys/mod.ts";
 import {
   type Clock,
   ClusterError,
@@ -12,25 +16,28 @@ import {
   isInDoubt,
   type JsonObject,
   legibleLine,
+  type NodeId,
 } from "../../../base/core/mod.ts";
+import { type Activity, MASTER_OUTAGE_MS, type Session } from "../../../hosting/procedures/mod.ts";
 import { Doubt } from "../../../cluster/state/access/mod.ts";
-import { membersOf } from "../../access/with_client.ts";
+import { membersOf, withClient } from "../../access/with_client.ts";
 import { timeoutOf } from "../../arguments/flag_values.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { CommandContext } from "../../context.ts";
 import { EXIT, exitCodeOf } from "../../exit_code.ts";
-import { LIVE_CHECK_MS, ROLLOUT_OUTAGE_MS, ROLLOUT_REDRAW_MS } from "./limits.ts";
+import { APP_REQUEST_MS, LIVE_CHECK_MS, ROLLOUT_REDRAW_MS } from "./limits.ts";
 import { reportError } from "../../output/error_report.ts";
 import { appWarnings, warningLine } from "../../programs/app_warnings.ts";
 import { keptOverrides } from "../../programs/overrides.ts";
 import { exitCodeOfSignal } from "../../process/mod.ts";
-import { jsonLine, sanitize } from "../../terminal/mod.ts";
+import { formatBytes, jsonLine, type ProgressLine, sanitize } from "../../terminal/mod.ts";
 import { AppClient } from "./app_client.ts";
 import {
   briefLines,
   changeLines,
   isOver,
   liveLine,
+  rolloutError,
   unfinishedLines,
   unguardedError,
 } from "./app_text.ts";
@@ -39,14 +46,14 @@ import {
 type Start = AppRequest<"deploy" | "rollback" | "undeploy">;
 
 /** An `AppClient` for a command, which also follows rollouts and prints the report. */
-export class AppSession extends AppClient {
+export class AppSession extends AppClient implements Session {
   /** Fields for the JSON report, besides `app`, `live` and `rollout`. */
   readonly facts: JsonObject = {};
-  /** Set by `lockProject`, with the fencing token. Later branches inherit it. */
-  lock: ProjectLock & { readonly token: number } | undefined;
   readonly #args: ParsedArguments;
   readonly #context: CommandContext;
   readonly #warnings: string[];
+  /** The activity on the terminal's last line, which branches share. */
+  readonly #shown: { step?: string; line?: ProgressLine };
   /** Aborted by Ctrl-C or `--timeout` during `attempt`. */
   readonly #abort: AbortController;
   /** Set in a branch, whose lines start with it. */
@@ -64,7 +71,7 @@ export class AppSession extends AppClient {
     super(client, timeoutOf(args), abort.signal);
     this.#abort = abort;
     this.#label = branch?.label;
-    this.lock = branch?.parent.lock;
+    this.#shown = branch ? branch.parent.#shown : {};
     this.#warnings = branch ? branch.parent.#warnings : [];
     this.#args = args;
     this.#context = context;
@@ -85,21 +92,6 @@ export class AppSession extends AppClient {
     return new AppSession(this.client, this.#args, this.#context, { parent: this, label });
   }
 
-  /** The rollout that this session last followed; `unknown` while its start is unconfirmed. */
-  get rollout(): RolloutView | "unknown" | undefined {
-    return this.#rollout;
-  }
-
-  /** The field that makes the master refuse a request once the project's lock is lost. */
-  get fence(): { lock?: ProjectLock } {
-    return this.lock ? { lock: { project: this.lock.project, lease: this.lock.lease } } : {};
-  }
-
-  /** Makes the current `attempt` fail with this error. */
-  abort(reason: ClusterError): void {
-    this.#abort.abort(reason);
-  }
-
   /** The warnings so far, including those of branches. */
   get warnings(): readonly string[] {
     return this.#warnings;
@@ -113,7 +105,25 @@ export class AppSession extends AppClient {
   /** Prints a line of progress, unless the output is JSON. */
   say(line: string): void {
     const labeled = this.#label === undefined ? line : `${this.#label}: ${line.trimStart()}`;
+    this.#shown.line?.[Symbol.dispose]();
     if (!this.#args.isOn("json")) this.#context.output.out(legibleLine(labeled));
+  }
+
+  /** Shows an activity on a terminal, until the next one or the next line. */
+  show({ step, bytes = 0, totalBytes = 0 }: Activity): void {
+    const shown = this.#shown;
+    if (shown.step !== step) {
+      shown.line?.[Symbol.dispose]();
+      shown.step = step;
+      shown.line = this.#context.progress(sanitize(step));
+    }
+    shown.line?.tell(bytes, totalBytes, bytes > 0 ? formatBytes(bytes) : "");
+  }
+
+  /** The programs of one member, or of all that answer. */
+  async programs(member?: NodeId): Promise<readonly MemberProgram[]> {
+    const ask = (access: SurveyAccess) => clusterPrograms(access, member);
+    return (await withClient(this.#args, this.#context, ask, { wholeMs: APP_REQUEST_MS })).programs;
   }
 
   /** Like `say`, except that a branch prints nothing. */
@@ -132,18 +142,18 @@ export class AppSession extends AppClient {
     const requestId = this.#context.ports().ids.next();
     this.signal.throwIfAborted();
     this.#rollout = "unknown";
-    const first = await this.#start({ ...request, ...this.#user, ...this.fence, requestId });
+    const first = await this.#start({ ...request, ...this.user, requestId });
     const view = await this.#follow(request.op, first);
     if (view.unguarded) throw unguardedError(view.unguarded);
-    if (view.step === "done") {
-      // A deploy's plan has them already.
-      if (request.op === "rollback") {
-        this.warn(await appWarnings(this.#args, this.#context, view.app));
-      }
-      return view.to === null ? undefined : await this.sayOverrides(view.app);
-    }
-    const { message = "The rollout failed", output: log = [], ...details } = view.failure ?? {};
-    throw new ClusterError("ROLLOUT_FAILED", message, { details: { ...details, log } });
+    if (view.step !== "done") throw rolloutError(view);
+    if (view.to !== null) await this.reportLive(view);
+  }
+
+  /** Prints what stays to be known about a release that has gone live. */
+  async reportLive({ kind, app }: RolloutView): Promise<void> {
+    // A deploy's plan has them already.
+    if (kind === "rollback") this.warn(await appWarnings(this.#args, this.#context, app));
+    await this.sayOverrides(app);
   }
 
   /**
@@ -164,7 +174,7 @@ export class AppSession extends AppClient {
     this.say("The cluster has not confirmed the rollout yet; still trying");
     const doubt = new Doubt();
     doubt.isUnknown = true;
-    return await this.ask(request, ROLLOUT_OUTAGE_MS).catch((error) => {
+    return await this.ask(request, MASTER_OUTAGE_MS).catch((error) => {
       throw doubt.explain(error);
     });
   }
@@ -185,19 +195,29 @@ export class AppSession extends AppClient {
       throw error;
     });
     const latest = seen && { rollout: seen.number };
-    const { rollout, notes } = await this.ask({ op: "cancel", app, ...latest, ...this.#user });
+    const { rollout, notes } = await this.ask({ op: "cancel", app, ...latest, ...this.user });
     if (rollout !== null && !isOver(rollout)) return void await this.#follow("cancel", rollout);
     for (const note of this.facts["notes"] = [...notes]) this.say(`Note: ${note}`);
     this.say("No rollout is in progress");
   }
 
   /** Waits for the end of a rollout that another command has started, whatever its outcome. */
-  async awaitRollout(app: string, rollout: number): Promise<void> {
-    const { failure } = await this.#follow("wait", await this.ask({ op: "follow", app, rollout }));
-    if (failure !== null) this.say(failure.message);
+  async awaitRollout(view: RolloutView): Promise<void> {
+    const { app } = view;
+    this.say(`Waiting for the rollout of ${app}; muster rollback ${app} --cancel stops it`);
+    const branch = this.branch(app);
+    const { failure } = await branch.#follow("wait", view);
+    if (failure !== null) branch.say(failure.message);
   }
 
-  get #user(): { user?: string } {
+  /** Prints what has happened between two views of a rollout. */
+  printRollout(before: RolloutView | undefined, view: RolloutView): void {
+    const lines = this.#label === undefined ? changeLines(before, view) : briefLines(before, view);
+    for (const line of [...lines, ...isOver(view) ? unfinishedLines(view) : []]) this.say(line);
+  }
+
+  /** The field of a request that names who runs the command. */
+  get user(): { user?: string } {
     const { environment } = this.#context;
     const name = ["USER", "USERNAME", "LOGNAME"].map((each) => environment(each)).find(Boolean);
     return name === undefined ? {} : { user: sanitize(name).slice(0, 128) };
@@ -205,23 +225,20 @@ export class AppSession extends AppClient {
 
   /** Prints a rollout's progress, and returns it once it has ended. */
   async #follow(title: string, view: RolloutView): Promise<RolloutView> {
-    using progress = this.#context.progress(title);
     const waitMs = this.#context.output.isTerminal ? ROLLOUT_REDRAW_MS : FOLLOW_WAIT_MS;
     for (let before: RolloutView | undefined;;) {
-      this.#rollout = view;
-      const lines = this.#label === undefined
-        ? changeLines(before, view)
-        : briefLines(before, view);
-      if (lines.length > 0) progress[Symbol.dispose]();
-      for (const line of lines) this.say(line);
-      if (isOver(view)) break;
-      // Branches run side by side, and would overwrite each other's progress line.
-      if (lines.length === 0 && this.#label === undefined) progress.tell(0, 0, view.step);
+      this.printRollout(before, this.#rollout = view);
+      if (isOver(view)) return view;
+      this.show({ step: `${title}: ${view.step}` });
       const { app, number: rollout, version: seen } = before = view;
-      view = await this.ask({ op: "follow", app, rollout, seen, waitMs }, ROLLOUT_OUTAGE_MS);
+      view = await this.ask({ op: "follow", app, rollout, seen, waitMs }, MASTER_OUTAGE_MS);
     }
-    for (const line of unfinishedLines(view)) this.say(line);
-    return view;
+  }
+
+  /** Erases the activity, and disconnects. */
+  override async [Symbol.asyncDispose](): Promise<void> {
+    this.#shown.line?.[Symbol.dispose]();
+    await super[Symbol.asyncDispose]();
   }
 
   /**
@@ -259,11 +276,13 @@ export class AppSession extends AppClient {
       await change();
       code = EXIT.done;
     } catch (error) {
+      this.#shown.line?.[Symbol.dispose]();
       await output.flush();
       reportError(output, this.signal.aborted ? this.signal.reason : error, isJson);
       if (code === EXIT.done) code = exitCodeOf(this.signal.aborted ? this.signal.reason : error);
       await output.flush();
     } finally {
+      this.#shown.line?.[Symbol.dispose]();
       timer?.cancel();
       stopListening();
     }

@@ -85,6 +85,12 @@ export function keptLines(kept: readonly string[] = []): string[] {
   return kept.length === 0 ? [] : [`  Not restarted: ${kept.join(", ")}`];
 }
 
+/** The error of a rollout that has failed, with the output of what has failed. */
+export function rolloutError({ failure }: RolloutView): ClusterError {
+  const { message = "The rollout failed", output: log = [], ...details } = failure ?? {};
+  return new ClusterError("ROLLOUT_FAILED", message, { details: { ...details, log } });
+}
+
 /** The error of a release that is live, although these members may lack its access rules. */
 export function unguardedError(members: readonly string[]): ClusterError {
   const reason = `The new access rule does not hold on ${members.join(", ")}, which may still ` +

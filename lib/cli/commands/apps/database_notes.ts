@@ -1,7 +1,8 @@
 /** What `muster volume restore` and `muster resume` say about database servers. */
 import type { AppView } from "../../../hosting/apps/protocol/mod.ts";
+import { databaseIn } from "../../../hosting/procedures/mod.ts";
 import { POSTGRES_STATUS_MS } from "../../limits.ts";
-import { archiveIn, backupStatus, databaseIn, usageOf } from "../../programs/database_servers.ts";
+import { archiveIn, backupStatus, usageOf } from "../../programs/database_servers.ts";
 import type { AppSession } from "./app_session.ts";
 
 /**

@@ -15,6 +15,7 @@ import {
   Transfer,
 } from "../../../hosting/apps/files/mod.ts";
 import {
+  type AppOperations,
   type Changes,
   type DeployPlan,
   FILES_SERVICE,
@@ -145,13 +146,16 @@ export async function deployRelease(
     if (plan.unguarded && !isDryRun) throw unguardedError(plan.unguarded);
     session.say(`Release ${plan.live?.number} is up to date; --force deploys it again`);
     await session.sayOverrides(plan.app);
-    await checkPorts(session, local, plan);
+    await checkPorts(session, [{ local, plan }]);
     return isDryRun ? undefined : await local.saveCache(packed.cache);
   }
   if (isDryRun) {
     return await describe(session, plan, packed, outputsOf(local.application));
   }
-  await sendRelease(session, context, local, release, message);
+  const uploaded = await uploadRelease(session, context, local, release, message);
+  // A firewall may also be why a hook or program did not reach its database.
+  await session.rollOut({ op: "deploy", ...uploaded })
+    .finally(() => checkPorts(session, [{ local, plan }]));
   // The deploy has succeeded, so a failure to fetch these notes must not fail the command.
   const built = await builtSiteNotes(session, plan, local.application).catch(() => []);
   for (const note of built.filter((each) => !notes.includes(each))) {
@@ -169,14 +173,14 @@ function isUpToDate(
     haveSameDigests(live ?? {}, prepared?.fields ?? {});
 }
 
-/** Uploads a release and rolls it out. It throws unless the release goes live. */
-export async function sendRelease(
+/** Uploads a release, and returns the request that deploys it. */
+export async function uploadRelease(
   session: AppSession,
   context: CommandContext,
   local: ReleaseSource,
   { request, plan, packed, prepared }: PlannedRelease,
   message: string,
-): Promise<void> {
+): Promise<AppOperations["deploy"][0]> {
   if (packed.gitIgnored.length + packed.despiteGit.length > 0) {
     const live = await liveEntries(session, plan).catch(() => undefined);
     session.warn(ignoreWarnings(packed, live ?? []));
@@ -195,17 +199,17 @@ export async function sendRelease(
   const { files } = packed;
   // The master must not pick another member than the one that the notes have named.
   const chosen = { ...request, ...volumeOn && { volumeOn }, ...prepared?.fields };
-  await session.rollOut({ op: "deploy", files, source, after, message, ...chosen })
-    // A firewall may also be why a hook or program did not reach its database.
-    .finally(() => Promise.all([saved, checkPorts(session, local, plan)]));
+  await saved;
+  return { files, source, after, message, ...chosen };
 }
 
-async function checkPorts(
+/** Checks the proxy ports if one of these releases needs them. All applications share those. */
+export async function checkPorts(
   session: AppSession,
-  local: ReleaseSource,
-  plan: DeployPlan,
+  releases: readonly { readonly local: ReleaseSource; readonly plan: DeployPlan }[],
 ): Promise<void> {
-  if (needsProxyPort(local.application)) await checkProxyPorts(session, plan);
+  const needy = releases.find(({ local }) => needsProxyPort(local.application));
+  if (needy !== undefined) await checkProxyPorts(session, needy.plan);
 }
 
 /** Prints the notes, warnings and size of a release. Returns the JSON report's array of notes. */
@@ -279,7 +283,7 @@ function openFiles({ client, signal }: AppSession, { id: node }: Member, body: S
 }
 
 /** Sends one member what it lacks, trying others if it fails. Returns that member's id. */
-async function upload(
+export async function upload(
   session: AppSession,
   context: CommandContext,
   plan: DeployPlan,

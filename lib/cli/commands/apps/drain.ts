@@ -6,6 +6,7 @@ import {
   type Millis,
   sleep,
 } from "../../../base/core/mod.ts";
+import { MASTER_OUTAGE_MS } from "../../../hosting/procedures/mod.ts";
 import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG, timeoutOf } from "../../arguments/flag_values.ts";
 import type { Command } from "../../command.ts";
 import type { CommandContext } from "../../context.ts";
@@ -13,7 +14,7 @@ import { EXIT } from "../../exit_code.ts";
 import { jsonLine } from "../../terminal/mod.ts";
 import type { AppClient } from "./app_client.ts";
 import { AppSession } from "./app_session.ts";
-import { DRAIN_CHECK_MS, ROLLOUT_OUTAGE_MS } from "./limits.ts";
+import { DRAIN_CHECK_MS } from "./limits.ts";
 
 /** `muster drain`: moves applications' programs off a member. */
 export const drainCommand: Command = {
@@ -84,7 +85,7 @@ export async function drainMember(
       throw new ClusterError("TIMEOUT", reason);
     }
     await sleep(clock, DRAIN_CHECK_MS);
-    const timeoutMs = Math.min(ROLLOUT_OUTAGE_MS, limitMs);
+    const timeoutMs = Math.min(MASTER_OUTAGE_MS, limitMs);
     view = await session.ask({ op: "drain-status", node: id }, timeoutMs);
     for (const { program, reason } of view.moving) {
       if (said.get(program) !== reason) print(legibleLine(`${program}: ${reason}`));

@@ -2,8 +2,6 @@
 
 /** Milliseconds for which a request is repeated: enough for a failover of master and member. */
 export const APP_REQUEST_MS = 15_000;
-/** Milliseconds without an answer after which a rollout is no longer followed: hosts can reboot. */
-export const ROLLOUT_OUTAGE_MS = 120_000;
 /** Milliseconds between redraws of a rollout's progress line, which counts seconds. */
 export const ROLLOUT_REDRAW_MS = 1_000;
 /** Milliseconds for a side question, such as which release is live: the person is waiting. */
@@ -28,21 +26,11 @@ export const PROXY_CHECK_MS = 8_000;
 export const RESUME_CHECK_MS = 500;
 /** Milliseconds for which fetching from the repository may fail: the master tries again. */
 export const RESUME_PROBLEM_MS = 15_000;
-/** Milliseconds for which programs may be missing while none starts: it covers a few retries. */
-export const START_STALL_MS = 30_000;
-/** Milliseconds that a program stays up at least before it counts: a daemon is ready at once. */
-export const STAYED_UP_MS = 1_000;
 /** Milliseconds between two looks at who has confirmed a maintenance: members do so at once. */
 export const MAINTENANCE_CHECK_MS = 100;
 /** Milliseconds to wait for that: enough for an election. */
 export const MAINTENANCE_WAIT_MS = 15_000;
-/** Milliseconds for which a copy keeps its state before that is printed: most pass sooner. */
-export const COPY_NOTE_MS = 5_000;
 
-/** Milliseconds for which copies may lack a primary: a failover and a crash recovery fit in. */
-export const NO_PRIMARY_MS = 120_000;
-/** Milliseconds for which a command waits for copies by default: a clone of terabytes fits in. */
-export const COPIES_WAIT_MS = 24 * 3_600_000;
 /** Milliseconds to remove the temporary tag of a build. It also delays Ctrl-C. */
 export const UNTAG_MS = 5_000;
 /** Paths of a project that are compared with its image: listing them takes a few seconds. */
@@ -53,13 +41,3 @@ export const BLANK_ENV_BYTES = 16_384;
 export const PROMOTION_SETTLE_MS = 5_000;
 /** Milliseconds for a read of a project that a command can do without: there may be no master. */
 export const PROJECT_CHECK_MS = 2_000;
-/** Milliseconds between two attempts to take a project's lock. Each writes to the state. */
-export const LOCK_CHECK_MS = 1_000;
-/** Milliseconds between two renewals of that lock, and for each: it survives one that fails. */
-export const LOCK_RENEWAL_MS = 3_000;
-/** Milliseconds to release it. This also delays Ctrl-C. */
-export const LOCK_RELEASE_MS = 2_000;
-/** Milliseconds between two looks at who still runs a paused application: the site is down. */
-export const PAUSE_CHECK_MS = 250;
-/** Milliseconds for the programs of a paused application to stop: beyond usual grace periods. */
-export const PAUSE_WAIT_MS = 600_000;

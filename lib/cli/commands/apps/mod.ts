@@ -19,9 +19,6 @@
  * | typed requests to the master                    | `app_client.ts`      |
  * | following a rollout, and the last line          | `app_session.ts`     |
  * | the applications that `--project` selects       | `project_apps.ts`    |
- * | the order of those applications                 | `project_order.ts`   |
- * | one command on a project at a time              | `project_lock.ts`    |
- * | pausing a project's applications                | `project_pause.ts`   |
  * | cron programs and their runs, as text           | `cron_text.ts`       |
  * | `muster drain`                                  | `drain.ts`           |
  * | checking the proxy ports after a deploy         | `proxy_check.ts`     |
@@ -40,7 +37,7 @@
 export { AppClient } from "./app_client.ts";
 export { AppSession } from "./app_session.ts";
 export * from "./commands.ts";
-export { copiesText, counted, isOver } from "./app_text.ts";
+export { copiesText, counted, isOver, rolloutError, unguardedError } from "./app_text.ts";
 export { awaitCopies } from "./copies.ts";
 export { adviseOnArchives } from "./database_notes.ts";
 export type { PlannedRelease, ReleaseSource } from "./deploy.ts";
@@ -49,12 +46,9 @@ export { drainCommand, drainMember, type DrainOptions } from "./drain.ts";
 export { execCommand } from "./exec_command.ts";
 export { maintenanceCommand } from "./maintenance.ts";
 export * from "./project_apps.ts";
-export { lockProject } from "./project_lock.ts";
-export * from "./project_order.ts";
-export { awayError, lockOf, pauseApps, unpauseApp } from "./project_pause.ts";
 export { resumeCommand } from "./resume.ts";
 export { tunnelCommand } from "./tunnel_command.ts";
-export { awaitReady, volumeCommand, volumeRestoreCommand } from "./volume/mod.ts";
+export { volumeCommand, volumeRestoreCommand } from "./volume/mod.ts";
 
 /** See `deploy.ts`, which loads only when it is needed. */
 export async function deployRelease(

@@ -11,6 +11,7 @@ import {
   type Millis,
   sleep,
 } from "../../../base/core/mod.ts";
+import { MASTER_OUTAGE_MS, START_STALL_MS } from "../../../hosting/procedures/mod.ts";
 import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG, timeoutOf } from "../../arguments/flag_values.ts";
 import type { Command } from "../../command.ts";
 import type { CommandContext } from "../../context.ts";
@@ -18,7 +19,7 @@ import { EXIT } from "../../exit_code.ts";
 import { jsonLine } from "../../terminal/mod.ts";
 import { AppSession } from "./app_session.ts";
 import { adviseOnArchives } from "./database_notes.ts";
-import { RESUME_CHECK_MS, RESUME_PROBLEM_MS, ROLLOUT_OUTAGE_MS, START_STALL_MS } from "./limits.ts";
+import { RESUME_CHECK_MS, RESUME_PROBLEM_MS } from "./limits.ts";
 
 /** What the command waits with. */
 interface Waiting {
@@ -97,7 +98,7 @@ function waitingFor(limitMs: Millis, session: AppSession, context: CommandContex
     if (clock.now() < endAt) return await sleep(clock, RESUME_CHECK_MS);
     throw new ClusterError("TIMEOUT", `Timed out after ${formatAge(limitMs)}; ${standing}`);
   };
-  return { session, context, pause, requestMs: Math.min(limitMs, ROLLOUT_OUTAGE_MS) };
+  return { session, context, pause, requestMs: Math.min(limitMs, MASTER_OUTAGE_MS) };
 }
 
 /** Waits for the data of `app`, or of all. Throws once all that remains keeps failing. */

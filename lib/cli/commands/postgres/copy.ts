@@ -1,9 +1,9 @@
+import { findUpdatedDatabase, POSTGRES_COMMAND_MS } from "../../../hosting/procedures/mod.ts";
+import { AdminScript, runAdmin } from "../../../hosting/procedures/postgres/mod.ts";
 import { timeoutOf } from "../../arguments/flag_values.ts";
 import type { Command } from "../../command.ts";
 import { AppSession } from "../apps/mod.ts";
 import { EXIT, UsageError } from "../../exit_code.ts";
-import { POSTGRES_COMMAND_MS } from "../../limits.ts";
-import { AdminScript, findUpdatedDatabase, runAdmin } from "./database.ts";
 import { ALLOW_EMPTY_FLAG, LOAD_FLAGS, prepareLoad, runLoad } from "./load.ts";
 
 /** What `admin.py loading describe` prints about the source. */

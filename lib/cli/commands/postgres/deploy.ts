@@ -12,7 +12,7 @@ import { AppSession, awaitCopies, deployRelease, type ReleaseSource } from "../a
 import { askSecrets } from "../../programs/secret_rollout.ts";
 import type { CommandContext } from "../../context.ts";
 import { UsageError } from "../../exit_code.ts";
-import { type Database, databaseIn, findDatabase, warnBeforeMove } from "./database.ts";
+import { warnBeforeMove } from "./database.ts";
 import { fitToCluster } from "./cluster_fit.ts";
 import {
   applicationOf,
@@ -21,6 +21,7 @@ import {
   PORT_SPAN,
   type TemplateOptions,
 } from "../../../hosting/postgres/mod.ts";
+import { type Database, databaseIn, findDatabase } from "../../../hosting/procedures/mod.ts";
 
 /** The default port of a cluster's first database. */
 const FIRST_PORT = 15_432;
@@ -118,21 +119,14 @@ export function freePort(apps: readonly AppView[]): number {
 }
 
 /** Deploys a new server, or a new release of one. */
-export async function deployTemplate(
+async function deployTemplate(
   session: AppSession,
   args: ParsedArguments,
   context: CommandContext,
   options: TemplateOptions,
   isForced = false,
 ): Promise<void> {
-  // The passwords of linked applications derive from this key, so an existing key must stay. With
-  // `keep`, the request fails with COMPARE_FAILED instead of overwriting it.
-  const values = { [LINK_KEY]: crypto.getRandomValues(new Uint8Array(32)).toHex() };
-  await askSecrets(args, context, { op: "set", app: options.name, values, keep: true })
-    .catch((error) => {
-      if (ClusterError.from(error).code !== "COMPARE_FAILED") throw error;
-    });
-  await deployRelease(session, context, templateOf(await fitToCluster(session, options)), {
+  await deployRelease(session, context, await prepareTemplate(session, args, context, options), {
     message: POSTGRES_MESSAGE,
     choices: { approve: [] },
     isForced,
@@ -140,8 +134,29 @@ export async function deployTemplate(
   });
 }
 
+/** Stores the secret that a server needs, and returns its release. */
+export async function prepareTemplate(
+  session: AppSession,
+  args: ParsedArguments,
+  context: CommandContext,
+  options: TemplateOptions,
+): Promise<ReleaseSource> {
+  // The passwords of linked applications derive from this key, so an existing key must stay. With
+  // `keep`, the request fails with COMPARE_FAILED instead of overwriting it.
+  const values = { [LINK_KEY]: crypto.getRandomValues(new Uint8Array(32)).toHex() };
+  await askSecrets(args, context, { op: "set", app: options.name, values, keep: true })
+    .catch((error) => {
+      if (ClusterError.from(error).code !== "COMPARE_FAILED") throw error;
+    });
+  return {
+    application: applicationOf(await fitToCluster(session, options)),
+    pack: () => Promise.resolve(packScripts()),
+    saveCache: () => Promise.resolve(),
+  };
+}
+
 /** Waits for a server's copies, and prints their warnings. */
-export async function awaitReady(
+async function awaitReady(
   session: AppSession,
   context: CommandContext,
   name: string,
@@ -149,13 +164,4 @@ export async function awaitReady(
   const { warnings, copies } = await awaitCopies(session, context, name);
   session.facts["copies"] = JSON.parse(JSON.stringify(copies));
   session.warn(warnings);
-}
-
-/** The release that `create` and `update` deploy. */
-function templateOf(options: TemplateOptions): ReleaseSource {
-  return {
-    application: applicationOf(options),
-    pack: () => Promise.resolve(packScripts()),
-    saveCache: () => Promise.resolve(),
-  };
 }

@@ -1,11 +1,11 @@
+import { findUpdatedDatabase, POSTGRES_COMMAND_MS } from "../../../hosting/procedures/mod.ts";
+import { runAdmin } from "../../../hosting/procedures/postgres/mod.ts";
 import { confirm, YES_FLAG } from "../../arguments/confirm.ts";
 import { timeoutOf } from "../../arguments/flag_values.ts";
 import type { Command } from "../../command.ts";
 import { EXIT } from "../../exit_code.ts";
-import { POSTGRES_COMMAND_MS } from "../../limits.ts";
 import { formatBytes, jsonLine } from "../../terminal/mod.ts";
 import { AppSession } from "../apps/mod.ts";
-import { findUpdatedDatabase, runAdmin } from "./database.ts";
 import { FLAGS } from "./flags.ts";
 
 /** `muster postgres drop`: deletes one database of a server. */

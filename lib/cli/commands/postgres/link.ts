@@ -1,6 +1,8 @@
 import { isAppName } from "../../../hosting/apps/config/mod.ts";
 import { ClusterError } from "../../../base/core/mod.ts";
 import { checkSecretName, type SecretsSet } from "../../../hosting/secrets/mod.ts";
+import { findUpdatedDatabase, POSTGRES_COMMAND_MS } from "../../../hosting/procedures/mod.ts";
+import { runAdmin } from "../../../hosting/procedures/postgres/mod.ts";
 import { timeoutOf } from "../../arguments/flag_values.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { Command } from "../../command.ts";
@@ -8,9 +10,7 @@ import { AppSession } from "../apps/mod.ts";
 import { rollSecrets } from "../../programs/secret_rollout.ts";
 import type { CommandContext } from "../../context.ts";
 import { EXIT, UsageError } from "../../exit_code.ts";
-import { POSTGRES_COMMAND_MS } from "../../limits.ts";
 import { jsonLine } from "../../terminal/mod.ts";
-import { findUpdatedDatabase, runAdmin } from "./database.ts";
 import { FLAGS } from "./flags.ts";
 import { LinkSecrets, type LinkUrls } from "./link_secrets.ts";
 

@@ -6,7 +6,7 @@
  * | owns                                        | file                                 |
  * |---------------------------------------------|--------------------------------------|
  * | the commands and their help                 | `command.ts`                         |
- * | finding a database, and running its scripts | `database.ts`                        |
+ * | the warning before a switchover             | `database.ts`                        |
  * | `create` and `update`                       | `deploy.ts`                          |
  * | what they adapt to the members              | `cluster_fit.ts`                     |
  * | `link` and `unlink`                         | `link.ts`, `unlink.ts`               |
@@ -16,7 +16,7 @@
  * | `detach`                                    | `detach.ts`                          |
  * | `import`, `copy` and `drop`                 | `import.ts`, `copy.ts`, `drop.ts`    |
  * | loading a database                          | `load.ts`                            |
- * | moving a Compose service's data to a server | `moving/`                            |
+ * | planning the move of a service's data       | `moving/`                            |
  * | `set`                                       | `set.ts`                             |
  * | `switchover`                                | `switchover.ts`                      |
  * | `restore`                                   | `restore.ts`                         |
@@ -26,7 +26,6 @@
  * @module
  */
 export { postgresCommand } from "./command.ts";
-export { type Load, prepareLoad, runLoad } from "./load.ts";
-export { findDatabase, runAdmin } from "./database.ts";
+export { reportLoad } from "./load.ts";
 export * from "./service/mod.ts";
 export * from "./moving/mod.ts";

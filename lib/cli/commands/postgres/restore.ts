@@ -5,6 +5,7 @@
 import { ClusterError, formatAge } from "../../../base/core/mod.ts";
 import { heldError } from "../../../cluster/state/mod.ts";
 import { exactTime } from "../../../hosting/backups/protocol/mod.ts";
+import { findUpdatedDatabase, POSTGRES_COMMAND_MS } from "../../../hosting/procedures/mod.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import { timeOf } from "../../arguments/repository_flags.ts";
 import { runTask } from "../backups/mod.ts";
@@ -12,9 +13,7 @@ import type { Command } from "../../command.ts";
 import { AppSession } from "../apps/mod.ts";
 import type { CommandContext } from "../../context.ts";
 import { EXIT, UsageError } from "../../exit_code.ts";
-import { POSTGRES_COMMAND_MS } from "../../limits.ts";
 import { archiveIn, backupStatus } from "../../programs/database_servers.ts";
-import { findUpdatedDatabase } from "./database.ts";
 import { LOAD_FLAGS, prepareLoad, runLoad } from "./load.ts";
 
 /** What `replay/main.py` prints. */

@@ -1,16 +1,12 @@
 /** `muster postgres set`. The database's own scripts do the work, and this reports their output. */
+import { findDatabase, findUpdatedDatabase } from "../../../hosting/procedures/mod.ts";
+import { reportChange, runAdmin } from "../../../hosting/procedures/postgres/mod.ts";
 import { timeoutOf } from "../../arguments/flag_values.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import { AppSession, awaitCopies } from "../apps/mod.ts";
 import type { CommandContext } from "../../context.ts";
 import { EXIT, UsageError } from "../../exit_code.ts";
 import { jsonLine } from "../../terminal/mod.ts";
-import { type Database, findDatabase, findUpdatedDatabase, runAdmin } from "./database.ts";
-
-/** Starts the line that `settings.py` prints for each replica (*copy*) with the new settings. */
-const APPLIED = "Applied on copy ";
-/** Starts a warning, such as about a copy that was already broken and still is. */
-const WARNING = "Warning: ";
 
 /** `postgres set`: changes the settings, and lists them. */
 export async function set(args: ParsedArguments, context: CommandContext): Promise<number> {
@@ -47,21 +43,4 @@ export async function set(args: ParsedArguments, context: CommandContext): Promi
   const settings = Object.fromEntries(lines.map((line) => line.split(/=(.*)/, 2)));
   if (args.isOn("json")) context.output.out(jsonLine({ app, settings, ...session.facts }));
   return EXIT.done;
-}
-
-/** Prints the script's output, and warns of each copy that has not confirmed the settings. */
-export function reportChange(
-  session: AppSession,
-  database: Database,
-  lines: readonly string[],
-): void {
-  for (const line of lines) {
-    if (line.startsWith(WARNING)) session.warn([line.slice(WARNING.length)]);
-    else if (!line.startsWith(APPLIED)) session.say(line);
-  }
-  for (const { number, member } of database.replication.copies) {
-    if (lines.includes(`${APPLIED}${number}`)) continue;
-    const title = `copy ${number} on ${member.name}`;
-    session.warn([`not applied yet on ${title}, which does not run: check its status later`]);
-  }
 }

@@ -1,13 +1,12 @@
 import { primaryOf } from "../../../hosting/apps/copies/mod.ts";
+import { findDatabase, onceReported } from "../../../hosting/procedures/mod.ts";
 import { contextSuffix } from "../../arguments/context_flag.ts";
 import { timeoutOf } from "../../arguments/flag_values.ts";
 import type { Command } from "../../command.ts";
 import { EXIT } from "../../exit_code.ts";
 import { POSTGRES_STATUS_MS } from "../../limits.ts";
-import { onceReported } from "../../programs/database_servers.ts";
 import { jsonLine, paletteFor } from "../../terminal/mod.ts";
 import { AppSession } from "../apps/mod.ts";
-import { findDatabase } from "./database.ts";
 import { FLAGS } from "./flags.ts";
 import { gatherStatus } from "./status_report.ts";
 import { statusText } from "./status_text.ts";

@@ -5,13 +5,8 @@
 import type { Millis } from "../../../base/core/mod.ts";
 import type { CopyView, ServerUsage } from "../../../hosting/apps/protocol/mod.ts";
 import type { ArchiveView } from "../../../hosting/backups/protocol/mod.ts";
-import {
-  archiveIn,
-  backupStatus,
-  type Caller,
-  type Database,
-  usageOf,
-} from "../../programs/database_servers.ts";
+import type { Database } from "../../../hosting/procedures/mod.ts";
+import { archiveIn, backupStatus, type Caller, usageOf } from "../../programs/database_servers.ts";
 
 /** One server, as `--json` prints it. */
 export interface ServerStatus {

@@ -1,13 +1,15 @@
 import { copyText, primaryOf } from "../../../hosting/apps/copies/mod.ts";
 import type { CopyView } from "../../../hosting/apps/protocol/mod.ts";
 import { ClusterError } from "../../../base/core/mod.ts";
+import { findDatabase } from "../../../hosting/procedures/mod.ts";
+import { runAdmin } from "../../../hosting/procedures/postgres/mod.ts";
 import { timeoutOf } from "../../arguments/flag_values.ts";
 import type { Command } from "../../command.ts";
 import { EXIT } from "../../exit_code.ts";
 import { POSTGRES_SWITCHOVER_MS } from "../../limits.ts";
 import { jsonLine } from "../../terminal/mod.ts";
 import { AppSession, awaitCopies } from "../apps/mod.ts";
-import { findDatabase, runAdmin, warnBeforeMove } from "./database.ts";
+import { warnBeforeMove } from "./database.ts";
 import { FLAGS } from "./flags.ts";
 
 /** `muster postgres switchover`. */

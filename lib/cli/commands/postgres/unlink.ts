@@ -1,14 +1,14 @@
 import { ClusterError } from "../../../base/core/mod.ts";
+import { findUpdatedDatabase, POSTGRES_COMMAND_MS } from "../../../hosting/procedures/mod.ts";
+import { runAdmin } from "../../../hosting/procedures/postgres/mod.ts";
 import { contextSuffix } from "../../arguments/context_flag.ts";
 import { timeoutOf } from "../../arguments/flag_values.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { Command } from "../../command.ts";
 import type { CommandContext } from "../../context.ts";
 import { EXIT } from "../../exit_code.ts";
-import { POSTGRES_COMMAND_MS } from "../../limits.ts";
 import { jsonLine } from "../../terminal/mod.ts";
 import { AppSession } from "../apps/mod.ts";
-import { findUpdatedDatabase, runAdmin } from "./database.ts";
 import { FLAGS } from "./flags.ts";
 import { LinkSecrets, type LinkUrls } from "./link_secrets.ts";
 

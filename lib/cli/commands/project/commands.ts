@@ -14,14 +14,16 @@ interface ProjectForm extends Pick<Command, "usage" | "flags" | "details" | "exa
 
 /** `muster rollback`. */
 export const rollbackCommand: Command = withProject(apps.rollbackCommand, {
-  usage: ["rollback --project PROJECT [--dry-run]"],
+  usage: ["rollback --project PROJECT [--dry-run | --cancel]"],
   flags: [{ name: "dry-run", summary: "with --project, only show what would go back" }],
   details: "--project undoes the last deploy of a Compose file. Only the services that it has " +
-    "changed go back, with their secrets. After an interruption, run it again: it never goes " +
-    "back further.",
+    "changed go back, with their secrets. It never goes back further. The master runs it, so " +
+    "Ctrl-C only stops following it. --cancel stops the project's rollback or deploy.",
   examples: [["muster rollback --project shop", "undo the last deploy of a Compose file"]],
   async run(args, context, project) {
-    if (args.isOn("cancel")) throw new UsageError("--cancel takes an application, not --project");
+    if (args.isOn("cancel") && args.isOn("dry-run")) {
+      throw new UsageError("--cancel takes no --dry-run");
+    }
     return await (await import("./rollback.ts")).rollBackProject(args, context, project);
   },
 });
@@ -32,14 +34,14 @@ const restoreCommand = withProject(apps.volumeRestoreCommand, {
     { name: "dry-run", summary: "with --project, only check and show what would be restored" },
     {
       name: "cancel",
-      summary: "with --project, give up an interrupted restore",
+      summary: "with --project, stop the restore in progress",
       ignoresVariable: true,
     },
     { ...YES_FLAG, ignoresVariable: true },
   ],
   details: "--project stops the project, restores all its volumes from one backup and its " +
-    "replicated databases to the time of that backup, and starts it again. After an " +
-    "interruption, it stays stopped until you repeat the command.",
+    "replicated databases to the time of that backup, and starts it again. The master " +
+    "runs it, so Ctrl-C only stops following it, and the same command follows it again.",
   examples: [["muster volume restore --project shop", "all data of a Compose file"]],
   run: async (...given) => await (await import("./restore.ts")).restoreProject(...given),
 });

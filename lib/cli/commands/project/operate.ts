@@ -1,6 +1,7 @@
 /** `muster stop --project`, `start` and `restart`: the same as for each program, but in order. */
 import { CALL_TIMEOUT_MAX_MS, ClusterError, messageOf } from "../../../base/core/mod.ts";
 import type { AppView } from "../../../hosting/apps/protocol/mod.ts";
+import { awaitReady } from "../../../hosting/procedures/mod.ts";
 import {
   membersWith,
   operateMembers,
@@ -10,9 +11,8 @@ import { cronName } from "../../../messaging/queues/protocol/mod.ts";
 import { withClient } from "../../access/with_client.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { CommandContext } from "../../context.ts";
-import { awaitReady } from "../apps/mod.ts";
 import { withQueues } from "../queues/mod.ts";
-import { checkRunnable, finishStep, type ProjectRun, runOnProject } from "./project_run.ts";
+import { checkRunnable, type ProjectRun, runOnProject, whenIdle } from "./project_run.ts";
 
 const DONE = { stop: "stopped", start: "started", restart: "restarted" } as const;
 
@@ -25,7 +25,8 @@ export function operateProject(
   project: string,
   op: Operation,
 ): Promise<number> {
-  return runOnProject({ args, context, project }, op, async (run) => {
+  return runOnProject({ args, context, project }, op, async (command) => {
+    const run = await whenIdle(command);
     checkRunnable(run);
     const apps = run.apps.filter((app) => supervisedPrograms(app).length > 0);
     if (op !== "stop") apps.reverse();
@@ -35,7 +36,7 @@ export function operateProject(
     for (const app of apps) {
       try {
         await operateApp(run, app, op);
-        finishStep(run, app.name);
+        run.done.push(...run.remaining.splice(run.remaining.indexOf(app.name), 1));
         run.session.say(`${app.name}: ${DONE[op]}`);
       } catch (error) {
         if (!maySkip(op, error)) throw error;
@@ -72,7 +73,7 @@ export async function operateApp(run: ProjectRun, app: AppView, op: Operation): 
     const dead = membersWith(results, "dead").map(({ name }) => name).join(", ");
     if (dead) session.warn([`${program} is not ${DONE[op]} on ${dead}: dead or cut off`]);
   }
-  if (op !== "stop") await awaitReady(run, app.name);
+  if (op !== "stop") await awaitReady(session, app.name);
 }
 
 /**

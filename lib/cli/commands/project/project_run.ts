@@ -1,89 +1,98 @@
-/** What the commands on a project share: its lock, its applications in order, and the report. */
+/** What the commands on a project share: its applications in order, and the report. */
 import { ClusterError, onAbort } from "../../../base/core/mod.ts";
 import {
   type AppView,
+  clientsFirst,
   isPostgresRelease,
   pauseNote,
   type ProjectView,
 } from "../../../hosting/apps/protocol/mod.ts";
+import { isRestoring } from "../../../hosting/projects/protocol/mod.ts";
 import { contextSuffix } from "../../arguments/context_flag.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { CommandContext } from "../../context.ts";
 import { EXIT } from "../../exit_code.ts";
 import { jsonLine } from "../../terminal/mod.ts";
-import { AppSession, clientsFirst, findProject, isOver, lockProject } from "../apps/mod.ts";
+import { AppSession, findProject, isOver } from "../apps/mod.ts";
+import { ProjectOperation } from "../operations/mod.ts";
 
-/** One run of a command, which holds the project's lock. */
-export interface ProjectRun {
+/** One run of a command. */
+export interface ProjectCommand {
   readonly session: AppSession;
   readonly args: ParsedArguments;
   readonly context: CommandContext;
   readonly project: string;
-  readonly view: ProjectView;
-  /** The deployed applications, clients first. None is in a rollout. */
-  readonly apps: readonly AppView[];
-  /** The steps that are done. The command adds to them. */
+  readonly operation: ProjectOperation;
+  /** The applications that the command itself has dealt with. */
   readonly done: string[];
-  /** The steps that are left, which the command sets once it begins to change something. */
+  /** Those that are left, which it sets once it begins to change something. */
   readonly remaining: string[];
-  /** The flags with which another run continues this one. The command adds to them. */
-  readonly flagsToContinue: string[];
   /** The servers that a restore has started for its plan. They keep running if it ends there. */
   readonly started: string[];
 }
 
+/** A command, with its project while no operation or rollout was in progress. */
+export interface ProjectRun extends ProjectCommand {
+  readonly view: ProjectView;
+  /** The deployed applications, clients first. */
+  readonly apps: readonly AppView[];
+}
+
 /** Runs `work`, which returns the words for the last line. Returns the exit code. */
 export async function runOnProject(
-  { args, context, project }: Pick<ProjectRun, "args" | "context" | "project">,
-  command: string,
-  work: (run: ProjectRun) => Promise<string>,
+  { args, context, project }: Pick<ProjectCommand, "args" | "context" | "project">,
+  name: string,
+  work: (command: ProjectCommand) => Promise<string>,
 ): Promise<number> {
   await using session = await AppSession.open(args, context);
-  const unlocked = await findProject(session, project);
-  const progress: Pick<ProjectRun, "done" | "remaining"> = { done: [], remaining: [] };
-  const flagsToContinue: string[] = [];
-  const started: string[] = [];
-  let outcome = "nothing has changed";
+  await findProject(session, project);
+  const operation = new ProjectOperation(session, args, context, project);
+  const lists = { done: [], remaining: [], started: [] };
+  const command: ProjectCommand = { session, args, context, project, operation, ...lists };
+  let outcome: string | undefined;
   const code = await session.attempt(async () => {
-    await using _lock = await lockProject(session, project, unlocked);
-    const apps = await idleApps(session, project);
-    const view = await session.ask({ op: "project", project });
-    const run = {
-      session,
-      args,
-      context,
-      project,
-      view,
-      apps,
-      flagsToContinue,
-      started,
-      ...progress,
-    };
-    outcome = await untilAborted(work(run), session.signal);
+    outcome = await untilAborted(work(command), session.signal);
   });
-  if (code !== EXIT.done && started.length > 0) {
-    outcome = `no data was replaced, but ${started.join(", ")} has been started`;
+  const { done, remaining } = operation.view === undefined ? command : operation.progress;
+  if (args.isOn("json")) {
+    context.output.out(jsonLine({ project, done, remaining, ...session.facts }));
   }
-  if (code !== EXIT.done && progress.done.length > 0) outcome = "done, but not all of it runs";
-  if (code !== EXIT.done && progress.remaining.length > 0) {
-    const flags = ["--project", project, ...flagsToContinue].join(" ");
-    const again = `muster ${command} ${flags}${contextSuffix(args)}`;
-    outcome = `not finished (${progress.remaining.join(", ")} left); to continue, run ${again}`;
-  }
-  if (args.isOn("json")) context.output.out(jsonLine({ project, ...progress, ...session.facts }));
+  const again = `muster ${name} --project ${project}${contextSuffix(args)}`;
+  if (code !== EXIT.done) outcome = failureText({ ...command, done, remaining }, again);
   session.say(`${project}: ${outcome}`);
   return code;
 }
 
-/** Waits for the rollouts that an interrupted command has left. */
-async function idleApps(session: AppSession, project: string): Promise<AppView[]> {
+function failureText(
+  { operation, done, remaining, started }: ProjectCommand,
+  again: string,
+): string {
+  const { view, detachedAdvice } = operation;
+  if (detachedAdvice !== undefined) return detachedAdvice;
+  const data = typeof view === "object" ? view.steps.filter(isRestoring) : [];
+  const restored = data.filter(({ state }) => state === "done").length;
+  if (data.length > 0 && restored === data.length) return "restored, but not all of it runs";
+  if (remaining.length > 0 && (data.length === 0 || restored > 0)) {
+    return `not finished (${remaining.join(", ")} left); to continue, run ${again}`;
+  }
+  if (done.length > 0) return "done, but not all of it runs";
+  if (started.length === 0) return "nothing has changed";
+  return `no data was replaced, but ${started.join(", ")} has been started`;
+}
+
+/** Waits for the operations and rollouts of other commands, and reads the project. */
+export async function whenIdle(command: ProjectCommand): Promise<ProjectRun> {
+  const { session, project, operation } = command;
+  await operation.awaitIdle();
+  operation.view = undefined;
   while (true) {
     const apps = (await session.ask({ op: "list" })).apps.filter((app) => app.project === project);
     const rollout = apps.find(({ rollout }) => rollout && !isOver(rollout))?.rollout;
-    if (!rollout) return clientsFirst(apps);
-    const { app, number } = rollout;
-    session.say(`Waiting for the rollout of ${app}; muster rollback ${app} --cancel stops it`);
-    await session.branch(app).awaitRollout(app, number);
+    if (!rollout) {
+      const view = await session.ask({ op: "project", project });
+      return { ...command, view, apps: clientsFirst(apps) };
+    }
+    await session.awaitRollout(rollout);
   }
 }
 
@@ -92,11 +101,6 @@ function untilAborted<Result>(work: Promise<Result>, signal: AbortSignal): Promi
   const aborted = Promise.withResolvers<never>();
   const stopListening = onAbort(signal, () => aborted.reject(signal.reason));
   return Promise.race([work, aborted.promise]).finally(stopListening);
-}
-
-/** Moves a step from `remaining` to `done`. */
-export function finishStep({ done, remaining }: ProjectRun, step: string): void {
-  done.push(...remaining.splice(remaining.indexOf(step), 1));
 }
 
 /** Throws unless the project is deployed, and may run. */

@@ -1,30 +1,23 @@
-/**
- * `muster volume restore --project`. The applications are paused in the cluster's state until all
- * is restored. The pause names the backup and the parts that are done, so another run can continue.
- */
-import { ClusterError } from "../../../base/core/mod.ts";
-import type { ProjectRestore } from "../../../hosting/apps/protocol/mod.ts";
+/** `muster volume restore --project`: plans a restore, has the master run it, and follows it. */
+import { ClusterError, isoTime } from "../../../base/core/mod.ts";
 import { exactTime, type RunChoice } from "../../../hosting/backups/protocol/mod.ts";
+import type {
+  OperationView,
+  RestoreSubject,
+  Step,
+} from "../../../hosting/projects/protocol/mod.ts";
 import { confirm } from "../../arguments/confirm.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import { runChoice } from "../../arguments/repository_flags.ts";
 import type { CommandContext } from "../../context.ts";
 import { UsageError } from "../../exit_code.ts";
-import { awaitReady, counted, lockOf, pauseApps, unpauseApp } from "../apps/mod.ts";
-import { runTask, timeText } from "../backups/mod.ts";
-import { runLoad } from "../postgres/mod.ts";
-import { finishStep, type ProjectRun, runOnProject } from "./project_run.ts";
-import { type DatabaseRestore, pausedApps, planRestore, type RestorePlan } from "./restore_plan.ts";
+import { counted } from "../apps/mod.ts";
+import { timeText } from "../backups/mod.ts";
+import { type ProjectCommand, type ProjectRun, runOnProject, whenIdle } from "./project_run.ts";
+import { pausedApps, planRestore, type RestoreStep } from "./restore_plan.ts";
 
-/** Restores a volume or a database. */
-interface Step {
-  /** `APP/NAME`. */
-  readonly part: string;
-  /** What the plan says about it. */
-  readonly line: string;
-  /** `pauses` has the id of each application's pause. */
-  run(pauses: ReadonlyMap<string, number | undefined>): Promise<void>;
-}
+/** A restore that is in progress. */
+type Running = OperationView & { readonly restore: RestoreSubject };
 
 /** Returns the exit code. */
 export function restoreProject(
@@ -37,136 +30,138 @@ export function restoreProject(
   if (args.isOn("cancel") && other !== undefined) {
     throw new UsageError(`--cancel takes no ${args.sourceOf(other)}`);
   }
-  return runOnProject(
-    { args, context, project },
-    "volume restore",
-    (run) => args.isOn("cancel") ? cancel(run) : restore(run, choice),
-  );
+  return runOnProject({ args, context, project }, "volume restore", async (command) => {
+    const latest = await command.operation.latest();
+    const running = latest?.endedAt === null && latest.restore ? latest as Running : undefined;
+    if (args.isOn("cancel")) return await cancel(command, running);
+    if (running === undefined) {
+      if (latest?.restore) command.session.say(endedLine(latest, latest.restore));
+      return await restore(await whenIdle(command), choice);
+    }
+    if (args.isOn("dry-run")) {
+      return `dry run; the restore of ${titleOf(running.restore)} is in progress`;
+    }
+    if (await shouldStartOver(command, running, choice)) {
+      await command.operation.cancel(running, "hold");
+      return await restore(await whenIdle(command), choice);
+    }
+    await command.operation.attach(running);
+    return finish(command, running.restore);
+  });
 }
 
-/** The first application has the progress, since it is paused first and started last. */
-function interruptedRestore(run: ProjectRun): ProjectRestore | undefined {
-  return pausedApps(run)
-    .flatMap((app) => run.view.apps.find(({ name }) => name === app)?.pause?.restore ?? [])[0];
+/** Somebody who has stopped following a restore may not know that it has ended. */
+function endedLine({ steps, endedAt }: OperationView, subject: RestoreSubject): string {
+  const isWhole = subject.backedUpAt > 0 && steps.every(({ state }) => state === "done");
+  const outcome = isWhole ? "finished" : "ended unfinished";
+  return `The restore of the backup ${subject.backup} ${outcome} at ${isoTime(endedAt ?? 0)}`;
+}
+
+/** A repeated `--at 3h` may mean another backup by now, so only `--backup` starts over. */
+async function shouldStartOver(
+  { args, context, project }: ProjectCommand,
+  { restore: { backup, at } }: Running,
+  choice: RunChoice,
+): Promise<boolean> {
+  if (choice.at !== undefined && args.text("at") !== at) {
+    const reason = `${project} is being restored from the backup ${backup}. Omit --at to follow ` +
+      "that, or use --backup to start over";
+    throw new ClusterError("BAD_REQUEST", reason);
+  }
+  if (choice.id === undefined || choice.id === backup) return false;
+  await confirm(args, context, `stop the restore of ${project} from the backup ${backup}`);
+  return true;
 }
 
 async function restore(run: ProjectRun, choice: RunChoice): Promise<string> {
   const { session, args, context, project } = run;
-  const interrupted = interruptedRestore(run);
-  const startsOver = choice.id !== undefined && choice.id !== interrupted?.backup;
-  const continued = startsOver ? undefined : interrupted;
-  const done = continued?.done ?? [];
-  const wanted = continued && choice.at === undefined ? { id: continued.backup } : choice;
-  const plan = await planRestore(run, wanted, done);
-  const { id: backup, startedAt } = plan.backup;
-  // A repeated `--at 3h` may mean another backup by now, so only `--backup` starts over.
-  if (continued && continued.backup !== backup) {
-    const reason = `The restore of ${project} is unfinished, and --at selects another backup. ` +
-      `Use --backup ${continued.backup} to continue, or --backup ${backup} to start over`;
-    throw new ClusterError("BAD_REQUEST", reason);
+  const unfinished = unfinishedBackup(run);
+  const hasChoice = choice.id !== undefined || choice.at !== undefined;
+  const plan = await planRestore(run, hasChoice || !unfinished ? choice : { id: unfinished });
+  const at = args.text("at");
+  const subject = {
+    backup: plan.backup.id,
+    backedUpAt: plan.backup.startedAt,
+    apps: pausedApps(run),
+    ...at && { at },
+  };
+  session.facts["backup"] = subject.backup;
+  if (plan.steps.length === 0) {
+    throw new ClusterError("BAD_REQUEST", `Nothing of ${project} is in ${titleOf(subject)}`);
   }
-  if (continued) session.say(`Continuing the restore of the backup ${backup}`);
-  run.flagsToContinue.push("--backup", backup);
-  if (args.text("to") !== undefined) run.flagsToContinue.push(`--to ${args.text("to")}`);
-  const title = `the backup ${backup} of ${timeText(startedAt)}`;
-  session.facts["backup"] = backup;
-  const steps = stepsOf(run, plan);
-  if (steps.length === 0 && !continued) {
-    throw new ClusterError("BAD_REQUEST", `Nothing of ${project} is in ${title}`);
-  }
-  for (const { line } of steps) session.say(line);
+  for (const step of plan.steps) session.say(lineOf(step, subject));
   if (args.isOn("dry-run")) return "dry run, nothing was restored";
+  const what = `${counted(plan.steps.length, "part")} of its data`;
+  await confirm(args, context, `stop ${project}, and replace ${what} with ${titleOf(subject)}`);
+  await start(run, subject, plan.steps);
+  return finish(run, subject);
+}
 
-  if (steps.length > 0) {
-    const what = counted(steps.length, "part");
-    await confirm(args, context, `stop ${project}, and replace ${what} of its data with ${title}`);
-    run.remaining.push(...steps.map(({ part }) => part));
-    await runPaused(run, steps, { backup, done });
-  }
-  if (plan.volumes.length > 0) {
+/** The backup of a restore that has ended halfway, and has left the project paused. */
+function unfinishedBackup({ view }: ProjectRun): string | undefined {
+  return view.apps.find(({ pause }) => pause?.restore)?.pause?.restore?.backup;
+}
+
+/** Restores the parts, and then starts each application once those that it needs are ready. */
+async function start(
+  { operation }: ProjectRun,
+  subject: RestoreSubject,
+  parts: readonly RestoreStep[],
+): Promise<void> {
+  const starts = subject.apps.toReversed().map((
+    app,
+  ) => ({ app, action: { type: "resume" } } as const));
+  const steps = [...parts, ...starts]
+    .map((step, at): Step => ({ ...step, after: at === 0 ? [] : [at - 1] }));
+  await operation.start({
+    kind: "restore",
+    steps,
+    restore: { ...subject, apps: [...subject.apps] },
+  });
+}
+
+function finish({ session, operation }: ProjectCommand, subject: RestoreSubject): string {
+  session.facts["backup"] = subject.backup;
+  const { steps } = operation.view as OperationView;
+  if (steps.some(({ type, state }) => type === "restore-volume" && state === "done")) {
     session.say("The replaced files stay as previous copies: see muster volume list");
   }
-  await unpause(run);
-  return `restored from ${title}`;
+  operation.checkSucceeded();
+  return `restored from ${titleOf(subject)}`;
 }
 
-/** Pauses the project, and records each finished step in the pause. */
-async function runPaused(
-  run: ProjectRun,
-  steps: readonly Step[],
-  { backup, done }: ProjectRestore,
-): Promise<void> {
-  const { session, project } = run;
-  const pauses = await pauseApps(session, pausedApps(run), { restore: { backup, done } });
-  session.say(`${project} is paused until the restore has finished`);
-  for (const { part, run: restorePart } of steps) {
-    await restorePart(pauses);
-    done = [...done, part];
-    await pauseApps(session, pausedApps(run).slice(0, 1), { restore: { backup, done } });
-    finishStep(run, part);
-    session.say(`${part}: Restored`);
+async function cancel(command: ProjectCommand, running: Running | undefined): Promise<string> {
+  const { args, context, project, operation } = command;
+  const confirmServing = () =>
+    confirm(args, context, `start ${project}, which may be half restored`);
+  if (running === undefined) {
+    const run = await whenIdle(command);
+    const backup = unfinishedBackup(run);
+    if (backup === undefined) return "no restore is in progress";
+    await confirmServing();
+    await start(run, { backup, backedUpAt: 0, apps: pausedApps(run) }, []);
+    operation.checkSucceeded();
+    return "the restore is given up";
   }
-}
-
-function stepsOf(run: ProjectRun, { backup, volumes, databases }: RestorePlan): Step[] {
-  const { session, args, context } = run;
-  const volumeSteps = volumes.map(({ app, volume, member }): Step => ({
-    part: `${app}/${volume}`,
-    line: `The volume ${app}/${volume} returns to the backup ${backup.id}`,
-    async run(pauses): Promise<void> {
-      const request = { app, volume, id: backup.id, node: member, pause: pauses.get(app) };
-      await runTask(args, context, "restore-volume", request, session.signal);
-    },
-  }));
-  const databaseSteps = databases.map((database): Step => {
-    const { replay: { app, at }, load: { database: name } } = database;
-    const line = `The database ${name} in ${app} returns to ${exactTime(at)}`;
-    return { part: `${app}/${name}`, line, run: () => restoreDatabase(run, database) };
-  });
-  return [...volumeSteps, ...databaseSteps];
-}
-
-async function restoreDatabase(
-  { session, args, context }: ProjectRun,
-  { replay, load }: DatabaseRestore,
-): Promise<void> {
-  const request = { ...replay, args: [load.database] };
-  const { member, path, output } = await runTask(args, context, "replay", request, session.signal);
-  session.warn(JSON.parse(output).warnings);
-  session.signal.throwIfAborted();
-  await runLoad(load, { type: "directory", member, path });
-}
-
-/** Starts each application once those that it needs are ready. */
-async function unpause(run: ProjectRun): Promise<void> {
-  const { session } = run;
-  const apps = pausedApps(run).toReversed();
-  const failures: unknown[] = [];
-  run.remaining.push(...apps);
-  for (const app of apps) {
-    await unpauseApp(session, app);
-    finishStep(run, app);
-    if (run.apps.some(({ name, live }) => name === app && live !== null)) {
-      // The data is whole again, and a paused application could take no deploy that fixes this.
-      await awaitReady(run, app).catch((error) => failures.push(error));
-      session.signal.throwIfAborted();
-      await session.branch(app).sayOverrides(app);
-    }
+  try {
+    await operation.cancel(running);
+  } catch (error) {
+    if (ClusterError.from(error).details?.["isHalfRestored"] !== true) throw error;
+    await confirmServing();
+    await operation.cancel(running, "serve");
+    return "the restore is given up";
   }
-  if (failures.length > 0) throw failures[0];
+  return operation.progress.done.length === 0
+    ? "the restore is canceled, and no data was replaced"
+    : "all data was restored already";
 }
 
-async function cancel(run: ProjectRun): Promise<string> {
-  const { session, args, context, project } = run;
-  const interrupted = interruptedRestore(run);
-  if (interrupted === undefined) return "no restore is in progress";
-  const { backup, done } = interrupted;
-  const finished = done.length > 0 ? ` (finished: ${done.join(", ")})` : "";
-  await confirm(args, context, `start ${project}, which may be half restored${finished}`);
-  run.flagsToContinue.push("--cancel");
-  // Once a program runs, no part is as in the backup, so a later run must skip none of them.
-  const [app = ""] = pausedApps(run);
-  await session.ask({ op: "pause", app, lock: lockOf(session), restore: { backup, done: [] } });
-  await unpause(run);
-  return "the restore is given up";
+function titleOf({ backup, backedUpAt }: RestoreSubject): string {
+  return `the backup ${backup} of ${timeText(backedUpAt)}`;
+}
+
+function lineOf({ app, action }: RestoreStep, { backup }: RestoreSubject): string {
+  return action.type === "restore-volume"
+    ? `The volume ${app}/${action.name} returns to the backup ${backup}`
+    : `The database ${action.name} in ${app} returns to ${exactTime(action.at)}`;
 }

@@ -1,33 +1,38 @@
 /** Finds out what `muster volume restore --project` would do, and refuses what cannot finish. */
 import { ClusterError } from "../../../base/core/mod.ts";
 import { primaryOf } from "../../../hosting/apps/copies/mod.ts";
-import type { AppView } from "../../../hosting/apps/protocol/mod.ts";
+import { type AppView, awayError } from "../../../hosting/apps/protocol/mod.ts";
 import type { RunChoice, RunView, TaskResults } from "../../../hosting/backups/protocol/mod.ts";
+import { findDatabase } from "../../../hosting/procedures/mod.ts";
+import { checkLoad } from "../../../hosting/procedures/postgres/mod.ts";
+import type { Action } from "../../../hosting/projects/protocol/mod.ts";
 import { confirm } from "../../arguments/confirm.ts";
 import { formatBytes } from "../../terminal/mod.ts";
-import { appNamesOf, awayError } from "../apps/mod.ts";
+import { appNamesOf } from "../apps/mod.ts";
 import { runTask } from "../backups/mod.ts";
 import { askDisks } from "../disk/mod.ts";
-import { findDatabase, type Load, prepareLoad } from "../postgres/mod.ts";
 import { operateApp } from "./operate.ts";
 import { isServer, type ProjectRun } from "./project_run.ts";
 
 type BackupPlan = TaskResults["plan-restore"];
 
-/** A database of a replicated server, and how to get its data at the time of the backup. */
-export interface DatabaseRestore {
-  readonly replay: BackupPlan["replays"][number];
-  readonly load: Load;
-  readonly bytes: number;
-  /** The ids of the members that have a copy of the server. */
-  readonly members: readonly string[];
+/** Restores a volume or a database. */
+export interface RestoreStep {
+  readonly app: string;
+  readonly action: Action<"restore-volume" | "restore-database">;
 }
 
-/** What is left to restore. */
+/** What a restore would do. */
 export interface RestorePlan {
   readonly backup: RunView;
-  readonly volumes: BackupPlan["volumes"];
-  readonly databases: readonly DatabaseRestore[];
+  readonly steps: readonly RestoreStep[];
+}
+
+/** What a member needs room for. */
+interface Share {
+  /** Its id. */
+  readonly member: string;
+  readonly bytes: number;
 }
 
 /** What `replay/main.py` prints without a database. */
@@ -45,11 +50,10 @@ export function pausedApps({ view, apps }: ProjectRun): string[] {
   return [...names].filter((name) => !exempt.some((app) => app.name === name));
 }
 
-/** Plans all but the parts that are `done`. It changes nothing, but starts a stopped database. */
+/** Plans a restore. It changes nothing, but starts a stopped database. */
 export async function planRestore(
   run: ProjectRun,
   choice: RunChoice,
-  done: readonly string[],
 ): Promise<RestorePlan> {
   const { session, args, context } = run;
   for (const { name, members } of run.apps) {
@@ -61,16 +65,25 @@ export async function planRestore(
   const request = {
     apps: pausedApps(run),
     servers: servers.map(({ name }) => name),
-    done,
     node: args.text("to"),
     ...choice,
   };
   const plan = await runTask(args, context, "plan-restore", request, session.signal);
   session.warn([...plan.warnings, ...outsideWarnings(run)]);
-  const databases: DatabaseRestore[] = [];
-  for (const replay of plan.replays) databases.push(...await planDatabases(run, replay, done));
-  await checkRoom(run, plan.volumes, databases);
-  return { backup: plan.run, volumes: plan.volumes, databases };
+  const steps = plan.volumes.map(({ app, volume: name, member }): RestoreStep => (
+    { app, action: { type: "restore-volume", name, member } }
+  ));
+  const shares: Share[] = [...plan.volumes];
+  for (const replay of plan.replays) {
+    const { app } = replay;
+    const actions = await planDatabases(run, replay);
+    const { replication: { copies } } = await findDatabase(session, app);
+    const bytes = actions.reduce((sum, each) => sum + each.bytes, 0);
+    steps.push(...actions.map((action) => ({ app, action })));
+    shares.push(...copies.map(({ member }) => ({ member: member.id, bytes })));
+  }
+  await checkRoom(run, shares);
+  return { backup: plan.run, steps };
 }
 
 /** Names what the project uses without owning it, such as a server from `muster postgres link`. */
@@ -105,10 +118,9 @@ async function startServer(run: ProjectRun, server: AppView): Promise<void> {
 /** A first replay proves that the archive works, and tells which databases there were. */
 async function planDatabases(
   { session, args, context }: ProjectRun,
-  replay: DatabaseRestore["replay"],
-  done: readonly string[],
-): Promise<DatabaseRestore[]> {
-  const { app } = replay;
+  replay: BackupPlan["replays"][number],
+): Promise<Action<"restore-database">[]> {
+  const { app, ...archive } = replay;
   session.say(`Trying the archive of ${app} on a temporary server`);
   const { output } = await runTask(
     args,
@@ -118,32 +130,15 @@ async function planDatabases(
     session.signal,
   );
   const { databases }: Listed = JSON.parse(output);
-  const { replication } = await findDatabase(session, app);
-  const members = replication.copies.map(({ member }) => member.id);
-  const planned: DatabaseRestore[] = [];
-  for (const { name, owner, bytes } of databases) {
-    if (done.includes(`${app}/${name}`)) continue;
-    const request = { app, name, owner, bytes, description: "", isStep: true, isRestore: true };
-    planned.push({
-      replay,
-      load: await prepareLoad(session, args, context, request),
-      bytes,
-      members,
-    });
-  }
-  return planned;
+  for (const database of databases) await checkLoad(session, { app, ...database, isRestore: true });
+  return databases.map(({ name, owner, bytes }) => (
+    { type: "restore-database", name, owner, bytes, ...archive }
+  ));
 }
 
 /** All replaced data stays, so each member needs room for the sum of what it gets. */
-async function checkRoom(
-  { session }: ProjectRun,
-  volumes: RestorePlan["volumes"],
-  databases: readonly DatabaseRestore[],
-): Promise<void> {
-  const copies = databases.flatMap(({ members, bytes }) =>
-    members.map((member) => ({ member, bytes }))
-  );
-  for (const [member, parts] of Map.groupBy([...volumes, ...copies], ({ member }) => member)) {
+async function checkRoom({ session }: ProjectRun, shares: readonly Share[]): Promise<void> {
+  for (const [member, parts] of Map.groupBy(shares, ({ member }) => member)) {
     const { done: [answer], failed: [failure] } = await askDisks(
       session.client,
       { op: "usage" },

@@ -4,15 +4,17 @@
  */
 import { ClusterError, isoTime } from "../../../base/core/mod.ts";
 import type { AppView, ProjectApp, ProjectChange } from "../../../hosting/apps/protocol/mod.ts";
+import { PASSWORD_SECRET, type Step } from "../../../hosting/projects/protocol/mod.ts";
 import { SECRET_REQUEST_MS, SECRETS_SERVICE } from "../../../hosting/secrets/mod.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { CommandContext } from "../../context.ts";
 import {
   checkRunnable,
-  finishStep,
   isServer,
+  type ProjectCommand,
   type ProjectRun,
   runOnProject,
+  whenIdle,
 } from "./project_run.ts";
 
 /** An application that a deploy has changed, or tried to. */
@@ -33,25 +35,38 @@ export function rollBackProject(
   context: CommandContext,
   project: string,
 ): Promise<number> {
-  return runOnProject({ args, context, project }, "rollback", async (run) => {
-    const { session } = run;
-    checkRunnable(run);
-    const changed = lastDeployOf(run);
-    const startedAt = Math.min(...changed.map(({ change }) => change.at));
-    session.say(`The last deploy of ${project} began at ${isoTime(startedAt)}`);
-    const returns = await planReturns(run, changed);
-    if (returns.length === 0) {
-      return "nothing of that deploy is left to undo; muster rollback APP goes further back";
+  return runOnProject({ args, context, project }, "rollback", async (command) => {
+    const { operation } = command;
+    if (args.isOn("cancel")) return await operation.cancelRollouts();
+    const latest = await operation.latest();
+    const isRunning = latest?.kind === "rollback" && latest.endedAt === null;
+    if (isRunning && !args.isOn("dry-run")) await operation.attach(latest);
+    else {
+      const reason = await start(command);
+      if (reason !== undefined) return reason;
     }
-    if (args.isOn("dry-run")) return "dry run, nothing has changed";
-    run.remaining.push(...returns.map(({ app }) => app));
-    for (const { app, release } of returns) {
-      await session.branch(app).rollOut({ op: "rollback", app, release, undo: true });
-      session.say(`${app}: Release ${release} is live`);
-      finishStep(run, app);
-    }
-    return `${run.done.join(", ")} rolled back`;
+    operation.checkSucceeded();
+    return `${operation.progress.done.join(", ")} rolled back`;
   });
+}
+
+/** Starts and follows the rollback, or returns why there is none. */
+async function start(command: ProjectCommand): Promise<string | undefined> {
+  const run = await whenIdle(command);
+  checkRunnable(run);
+  const changed = lastDeployOf(run);
+  const startedAt = Math.min(...changed.map(({ change }) => change.at));
+  run.session.say(`The last deploy of ${run.project} began at ${isoTime(startedAt)}`);
+  const returns = await planReturns(run, changed);
+  if (returns.length === 0) {
+    return "nothing of that deploy is left to undo; muster rollback APP goes further back";
+  }
+  if (run.args.isOn("dry-run")) return "dry run, nothing has changed";
+  const steps = returns.map(({ app, release }, at): Step => (
+    { app, after: at === 0 ? [] : [at - 1], action: { type: "rollback", release } }
+  ));
+  await run.operation.start({ kind: "rollback", steps });
+  return undefined;
 }
 
 /** The applications of the last deploy that did more than run a job again. */
@@ -130,7 +145,7 @@ async function checkPasswords(
       { op: "list", app: name },
       (service, body) => session.client.askMaster(service, body, { timeoutMs: SECRET_REQUEST_MS }),
     );
-    const setAt = secrets.find(({ name }) => name === "REPLICATED_PASSWORD")?.setAt;
+    const setAt = secrets.find(({ name }) => name === PASSWORD_SECRET)?.setAt;
     if (setAt === undefined) {
       session.warn([
         `${redirect.server} keeps its current password. If that deploy has changed it, ${app} ` +

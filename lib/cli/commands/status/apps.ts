@@ -6,13 +6,13 @@ import {
   standbyStateText,
   standbyText,
 } from "../../../hosting/apps/protocol/mod.ts";
+import { databaseIn } from "../../../hosting/procedures/mod.ts";
 import {
   type AppHealth,
   type Health,
   namesText,
   type Snapshot,
 } from "../../../monitoring/health/mod.ts";
-import { databaseIn } from "../../programs/database_servers.ts";
 import { formatBytes } from "../../terminal/mod.ts";
 import { type Listing, NOTHING, type Row } from "./listing.ts";
 

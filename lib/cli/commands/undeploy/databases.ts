@@ -2,9 +2,9 @@
 import { ClusterError, sleep } from "../../../base/core/mod.ts";
 import { primaryOf } from "../../../hosting/apps/copies/mod.ts";
 import type { AppRequest } from "../../../hosting/apps/protocol/mod.ts";
+import { findDatabase, POSTGRES_COMMAND_MS } from "../../../hosting/procedures/mod.ts";
+import { runAdmin } from "../../../hosting/procedures/postgres/mod.ts";
 import type { AppSession } from "../apps/mod.ts";
-import { POSTGRES_COMMAND_MS } from "../../limits.ts";
-import { findDatabase, runAdmin } from "../postgres/mod.ts";
 import { type Item, usedBy } from "./item.ts";
 import { DISCONNECT_CHECK_MS, DISCONNECT_MS, LIST_MS } from "./limits.ts";
 

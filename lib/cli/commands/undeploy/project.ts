@@ -1,12 +1,18 @@
 /** `muster undeploy --project`. It keeps no state: a repeated run acts on what is left. */
 import { ClusterError } from "../../../base/core/mod.ts";
-import type { AppView, ProjectApp, ProjectView } from "../../../hosting/apps/protocol/mod.ts";
+import {
+  type AppView,
+  type ProjectApp,
+  type ProjectView,
+  uses,
+} from "../../../hosting/apps/protocol/mod.ts";
 import { contextSuffix } from "../../arguments/context_flag.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { CommandContext } from "../../context.ts";
 import { EXIT } from "../../exit_code.ts";
 import { jsonLine, sanitize } from "../../terminal/mod.ts";
-import { type AppSession, findProject, isOver, lockProject, uses } from "../apps/mod.ts";
+import { type AppSession, findProject, isOver } from "../apps/mod.ts";
+import { ProjectOperation } from "../operations/mod.ts";
 import { ProjectPurge } from "./project_purge.ts";
 import { stopOrder } from "./stop_order.ts";
 
@@ -35,8 +41,7 @@ export class ProjectUndeploy {
   /** Undeploys every application, and lists the volumes that stay. Returns the exit code. */
   async undeploy(): Promise<number> {
     const view = await findProject(this.#session, this.#project);
-    await using held = new AsyncDisposableStack();
-    const planned = await this.#session.attempt(() => this.#plan(view, held));
+    const planned = await this.#session.attempt(() => this.#plan());
     if (planned !== EXIT.done) return planned;
     const outcome = view.apps.some(({ isDeployed }) => isDeployed)
       ? "undeployed"
@@ -51,8 +56,7 @@ export class ProjectUndeploy {
   /** Lists the data, asks once, undeploys every application, and deletes. Returns the exit code. */
   async purge(): Promise<number> {
     const view = await findProject(this.#session, this.#project);
-    await using held = new AsyncDisposableStack();
-    const planned = await this.#session.attempt(() => this.#plan(view, held));
+    const planned = await this.#session.attempt(() => this.#plan());
     if (planned !== EXIT.done) return planned;
     const purge = await ProjectPurge.plan(this.#session, this.#project, view);
     const hasWork = await purge.confirm(this.#args, this.#context);
@@ -65,12 +69,11 @@ export class ProjectUndeploy {
     return code;
   }
 
-  /** Takes the lock, waits for any undeploy of an interrupted run, and orders the others. */
-  async #plan(view: ProjectView, held: AsyncDisposableStack): Promise<void> {
-    held.use(await lockProject(this.#session, this.#project, view));
-    for (const { name, rollout } of view.apps) {
-      if (rollout?.kind !== "undeploy") continue;
-      await this.#session.branch(name).awaitRollout(name, rollout.number);
+  /** Waits for the project's operation and for any undeploy, and orders the applications. */
+  async #plan(): Promise<void> {
+    await new ProjectOperation(this.#session, this.#args, this.#context, this.#project).awaitIdle();
+    for (const { rollout } of (await findProject(this.#session, this.#project)).apps) {
+      if (rollout?.kind === "undeploy") await this.#session.awaitRollout(rollout);
     }
     const { apps } = await this.#session.ask({ op: "list" });
     const own = apps.filter(({ project }) => project === this.#project);

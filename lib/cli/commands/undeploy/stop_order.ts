@@ -1,6 +1,6 @@
 /** The order in which a project's applications are undeployed. */
 import { ClusterError } from "../../../base/core/mod.ts";
-import { clientsFirst, type OrderedApp, uses } from "../apps/mod.ts";
+import { clientsFirst, type OrderedApp, uses } from "../../../hosting/apps/protocol/mod.ts";
 
 /** Like `clientsFirst`, but throws if `uses` forms a cycle, in which the master undeploys none. */
 export function stopOrder<App extends OrderedApp>(apps: readonly App[]): App[] {

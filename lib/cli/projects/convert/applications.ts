@@ -137,7 +137,7 @@ function volumesOf(group: ChosenGroup, stack: Stack): JsonObject {
     // Otherwise a deploy from another checkout would be a change.
     const live = fieldOf(liveVolumes, name);
     const owner = live === undefined ? localOwner : objectOf(live)["owner"];
-    const hasOwner = group.hasOwners && owner !== undefined && !fields.source;
+    const hasOwner = group.hasImageUsers && owner !== undefined && !fields.source;
     return [name, { path, ...hasOwner && { owner }, ...backups.get(name), ...fields }];
   }));
 }

@@ -21,8 +21,6 @@ const NO_CHOICES: StoredChoices = { hasImageUsers: false, imageChecks: {} };
 export interface ChosenGroup extends Group {
   /** Whether its application has `"users": "image"`. */
   readonly hasImageUsers: boolean;
-  /** Whether it has those, and the cluster knows the fields `owner` and `directories`. */
-  readonly hasOwners: boolean;
   /** The services for which the image's `HEALTHCHECK` counts. */
   readonly imageChecks: ReadonlySet<Draft>;
   /** The services that are process 1 although they have one user. */
@@ -46,8 +44,7 @@ export function withChoices(group: Group, stack: Stack): ChosenGroup {
   const processOnes = new Set(
     group.drafts.filter((draft) => !hasImageUsers && isProcessOne(draft, group, stored, stack)),
   );
-  const hasOwners = hasImageUsers && (stack.clusterVersion ?? 0) >= 9;
-  return { ...group, hasImageUsers, hasOwners, imageChecks: new Set(imageChecks), processOnes };
+  return { ...group, hasImageUsers, imageChecks: new Set(imageChecks), processOnes };
 }
 
 /** As in Docker, a service is process 1 unless it has `init`. One that runs keeps what it has. */

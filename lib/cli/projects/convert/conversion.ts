@@ -31,8 +31,6 @@ export interface ConvertOptions {
   readonly restoredApps?: readonly string[] | undefined;
   /** The members that can get a new application, as far as they are known. */
   readonly hosts?: readonly ProjectHost[] | undefined;
-  /** The cluster's version, if it is known. */
-  readonly clusterVersion?: number | undefined;
   /** Whether credentials that are written in the Compose file also become secrets. */
   readonly canStoreSecrets: boolean;
 }

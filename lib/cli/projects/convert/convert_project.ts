@@ -17,7 +17,7 @@ import { type Draft, draftServices } from "./drafts.ts";
 import { withFailover } from "./failover.ts";
 import { type Group, groupServices, isPinned, standbyOf, volumesFor } from "./groups.ts";
 import { knownImageOf, serverNameOf, serverOf } from "./servers.ts";
-import { type Stack, stackOf } from "./stack.ts";
+import { stackOf } from "./stack.ts";
 
 /**
  * Converts a project to applications. It does no I/O, and reports every problem as a finding.
@@ -45,7 +45,7 @@ function convertAsWritten(project: ComposeProject, options: ConvertOptions): Con
     project: project.name,
     applications,
     services: order.flatMap(([group]) =>
-      group.drafts.map((draft) => summaryOf(draft, group, drafts, stack))
+      group.drafts.map((draft) => summaryOf(draft, group, drafts))
     ),
     leftOut: stack.absent.filter(({ state }) => state === "left-out").map(({ name }) => name),
     findings: withoutRepeats(stack.findings),
@@ -56,7 +56,6 @@ function summaryOf(
   draft: Draft,
   group: Group,
   drafts: readonly Draft[],
-  stack: Stack,
 ): ConvertedService {
   const volumes = (draft.service.options.replicated ? [] : volumesFor(draft, group))
     .filter((volume) => draft.volumes.some(({ path }) => isWithin(path, volume.path)));
@@ -72,7 +71,7 @@ function summaryOf(
     volumes: volumes.map(({ name, path, kind, source, fields }) => (
       { name, path, kind, source, isSeeded: fields.seed !== undefined }
     )),
-    protection: protectionOf(draft, group, stack),
+    protection: protectionOf(draft, group),
     dependencies: dependenciesOf(draft, drafts),
     savesRarely: draft.snapshots !== undefined && appendOnlyIn(draft, group) === undefined,
     isDataStore,
@@ -80,12 +79,10 @@ function summaryOf(
   };
 }
 
-function protectionOf({ service }: Draft, group: Group, stack: Stack): Protection {
+function protectionOf({ service }: Draft, group: Group): Protection {
   if (service.options.replicated) return "replicated";
   const standby = standbyOf(group);
   if (!standby || !isPinned(group)) return "none";
-  // Without a cluster, there are no hosts, and the plan is that for this version.
-  const canWait = stack.hosts === undefined || (stack.clusterVersion ?? 0) >= 9;
-  const waits = canWait && service.options.site && objectOf(standby)["wait"] !== false;
+  const waits = service.options.site && objectOf(standby)["wait"] !== false;
   return waits ? "waiting standby" : "asynchronous standby";
 }

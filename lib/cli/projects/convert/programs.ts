@@ -39,7 +39,7 @@ export function programOf(draft: Draft, group: ChosenGroup, values: SecretValues
       ?.map(({ name, path, isReadOnly }) => `${name}:${path}${isReadOnly ? ":ro" : ""}`),
     cwd: service.workingDir || undefined,
     ...group.hasImageUsers ? realUserFields(service) : oneUserFields(draft),
-    ...group.hasOwners && { directories: service.tmpfsAccess },
+    ...group.hasImageUsers && { directories: service.tmpfsAccess },
     ...group.processOnes.has(draft) && { processOne: true },
     hostname: hostnameOf(service, group),
     setPort: false,

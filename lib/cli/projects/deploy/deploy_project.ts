@@ -1,18 +1,19 @@
-/** The stages of `muster deploy compose.yaml`. */
-import { ClusterError, legibleLine, REGISTRY_LOGIN } from "../../../base/core/mod.ts";
-import type { ProjectView } from "../../../hosting/apps/protocol/mod.ts";
+/** `muster deploy compose.yaml`: its input, and its report. */
+import { ClusterError, legibleLine } from "../../../base/core/mod.ts";
 import { projectOptionsOf } from "../../arguments/compose_flags.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
-import { AppSession, loadDeploySteps, lockProject } from "../../commands/apps/mod.ts";
+import { AppSession, loadDeploySteps } from "../../commands/apps/mod.ts";
+import { ProjectOperation } from "../../commands/operations/mod.ts";
 import type { CommandContext } from "../../context.ts";
 import { EXIT, UsageError } from "../../exit_code.ts";
 import { jsonLine } from "../../terminal/mod.ts";
 import { type ComposeProject, type ProjectOptions, readProject } from "../read/mod.ts";
-import type { Deployment } from "./deployment.ts";
-import { type Logins, ProjectImages, takeLogins } from "./images.ts";
-import { convertOrRefuse, planProject } from "./plan.ts";
-import { conversionReport, planLines, type PlanReport, planReport } from "./plan_report.ts";
-import { type AppResult, orderAdvice, ProjectRollouts, resultsText } from "./rollouts.ts";
+import { DeployRun } from "./deploy_run.ts";
+import { deployedNameOf } from "./deployment.ts";
+import { takeLogins } from "./images.ts";
+import { convertOrRefuse } from "./plan.ts";
+import { conversionReport, planLines } from "./plan_report.ts";
+import { type AppResult, orderAdvice, resultsOf, resultsText } from "./results.ts";
 
 /** The flags that only an application has, each with what a project does instead. */
 const APP_FLAGS: Readonly<Record<string, string>> = {
@@ -25,6 +26,7 @@ export async function deployProject(
   args: ParsedArguments,
   context: CommandContext,
 ): Promise<number> {
+  if (args.isOn("cancel")) return await cancelDeploy(args, context);
   const steps = await loadDeploySteps();
   const message = steps.messageIn(args);
   const logins = takeLogins(context);
@@ -32,31 +34,37 @@ export async function deployProject(
   const connected = await AppSession.open(args, context).catch(ClusterError.from);
   if (connected instanceof ClusterError) return withoutCluster(args, context, project, connected);
   await using session = connected;
-  const deployment = { args, context, session, steps, project };
-  const isDryRun = args.isOn("dry-run");
-  let report: PlanReport | undefined;
-  let rollouts: ProjectRollouts | undefined;
-  const code = await session.attempt(async () => {
-    const unlocked = await readView(deployment);
-    await using _lock = isDryRun ? undefined : await lockProject(session, project.name, unlocked);
-    const view = await readIdleProject(deployment);
-    checkLoginsAreSafe(logins, view);
-    await using images = new ProjectImages(deployment, logins);
-    const plan = await planProject(deployment, view, images);
-    report = planReport(project, plan, { isDryRun, prunes: args.isOn("prune") });
-    for (const line of planLines(report)) session.say(line);
-    rollouts = new ProjectRollouts(deployment, plan);
-    if (!isDryRun) await rollouts.run(images, message);
-  });
-  const applications = rollouts?.results ?? [];
+  const run = new DeployRun({ args, context, session, steps, project }, logins, message);
+  const code = await session.attempt(() => run.deploy());
+  const { plan, report, operation } = run;
+  const applications = plan ? resultsOf(plan, operation, args.isOn("prune")) : [];
   const warnings = [...report?.warnings ?? [], ...session.warnings];
   if (args.isOn("json")) {
     context.output.out(jsonLine({ project: project.name, ...report, warnings, applications }));
   }
-  const advice = rollouts?.hasServerFailed ? undefined : orderAdvice(applications);
+  // A server depends on no other service.
+  const isServer = ({ app }: AppResult) =>
+    plan?.servers.some((each) => deployedNameOf(each) === app);
+  const advice = orderAdvice(applications.filter((each) => !isServer(each)));
   if (advice !== undefined) session.say(advice);
-  session.say(`${project.name}: ${lastLine(applications, code, isDryRun)}`);
+  const isDryRun = args.isOn("dry-run");
+  session.say(
+    `${project.name}: ${lastLine(applications, code, isDryRun, operation.detachedAdvice)}`,
+  );
   return code;
+}
+
+/** With `--project`, this needs no Compose file. */
+async function cancelDeploy(args: ParsedArguments, context: CommandContext): Promise<number> {
+  if (args.isOn("dry-run")) throw new UsageError("--cancel takes no --dry-run");
+  const project = args.text("project") ?? (await readProject(projectOptionsIn(args), context)).name;
+  await using session = await AppSession.open(args, context);
+  const operation = new ProjectOperation(session, args, context, project);
+  return await session.attempt(async () => {
+    const outcome = await operation.cancelRollouts();
+    if (args.isOn("json")) context.output.out(jsonLine({ project, ...operation.progress }));
+    session.say(`${project}: ${outcome}`);
+  });
 }
 
 function projectOptionsIn(args: ParsedArguments): ProjectOptions {
@@ -85,32 +93,14 @@ function withoutCluster(
   return EXIT.done;
 }
 
-function readView({ session, project }: Deployment): Promise<ProjectView> {
-  return session.ask({ op: "project", project: project.name });
-}
-
-/** Reads the project once the rollouts that an interrupted deploy has left have ended. */
-async function readIdleProject(deployment: Deployment): Promise<ProjectView> {
-  const { session } = deployment;
-  while (true) {
-    const view = await readView(deployment);
-    const rollout = view.apps.find((app) => app.rollout)?.rollout;
-    if (rollout === undefined) return view;
-    const { app, number } = rollout;
-    session.say(`Waiting for the rollout of ${app}; muster rollback ${app} --cancel stops it`);
-    await session.branch(app).awaitRollout(app, number);
-  }
-}
-
-function checkLoginsAreSafe(logins: Logins, { canStoreSecrets }: ProjectView): void {
-  if (logins.size === 0 || canStoreSecrets) return;
-  const reason =
-    `${REGISTRY_LOGIN} would travel unencrypted: it needs a secured cluster (--secure)`;
-  throw new ClusterError("NOT_SUPPORTED", reason);
-}
-
-function lastLine(results: readonly AppResult[], code: number, isDryRun: boolean): string {
+function lastLine(
+  results: readonly AppResult[],
+  code: number,
+  isDryRun: boolean,
+  detachedAdvice: string | undefined,
+): string {
   if (isDryRun) return "dry run, nothing was deployed";
-  if (results.length === 0) return "nothing has changed";
-  return resultsText(results) + (code === EXIT.done ? "" : ". Deploy again to continue");
+  if (results.length === 0) return detachedAdvice ?? "nothing has changed";
+  if (code === EXIT.done) return resultsText(results);
+  return `${resultsText(results)}. ${detachedAdvice ?? "Deploy again to continue"}`;
 }

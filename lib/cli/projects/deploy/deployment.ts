@@ -1,6 +1,5 @@
 /** What the stages of a project's deploy share. */
 import { ClusterError } from "../../../base/core/mod.ts";
-import { KNOWS_CHOICES } from "../../../base/previous_release/mod.ts";
 import { type Application, readApplication } from "../../../hosting/apps/config/mod.ts";
 import {
   SECRET_REQUEST_MS,
@@ -50,7 +49,7 @@ export function requestFor(
 export function assumptionsOf(
   { secrets }: ConvertedApplication,
 ): { assumedSecrets: string[] } {
-  return { assumedSecrets: Object.keys(secrets), ...KNOWS_CHOICES };
+  return { assumedSecrets: Object.keys(secrets) };
 }
 
 /** Validates an application's file, with another image if one is given. */
@@ -60,14 +59,13 @@ export function applicationOf({ file }: ConvertedApplication, image?: string): A
 
 /** Has the master `compare` an application's secrets, if any, or `stage` them for a rollout. */
 export async function sendSecrets(
-  { args, session: { client, signal, fence }, project }: Deployment,
+  { args, session: { client, signal }, project }: Deployment,
   { name: app, secrets: values }: ConvertedApplication,
   request: { readonly op: "compare" | "stage"; readonly alongside?: SecretsGrowth },
 ): Promise<SecretsStaged | undefined> {
   if (Object.keys(values).length === 0) return undefined;
   const replace = args.isOn("replace-secrets");
-  const fenced = request.op === "stage" ? fence : {};
-  const whole = { ...request, ...fenced, app, project: project.name, values, replace };
+  const whole = { ...request, app, project: project.name, values, replace };
   const patience = { timeoutMs: SECRET_REQUEST_MS, tryMs: SECRET_REQUEST_MS, signal };
   return await SECRETS_SERVICE.call<"compare" | "stage">(
     whole,

@@ -2,14 +2,15 @@
  * Deploys a Compose project, as one application for each service.
  *
  *     read ─► convert ─► look up or build images ─► convert again ─► guard the data ─► plan
- *          ─► print ─► pull ─► set up database servers ─► roll out, in order ─► prune
+ *          ─► print ─► pull, upload, stage the secrets ─► start the operation ─► follow it
  *
- * Nothing in the cluster changes before the rollouts. The command keeps no state of its own: a
- * repeated deploy compares the files with the cluster again, and skips what is up to date.
+ * No service changes before the operation, which the master runs. A repeated deploy follows that to
+ * its end, compares the files with the cluster again, and skips what is up to date.
  *
  * | owns                                            | file                  |
  * |-------------------------------------------------|-----------------------|
- * | the stages, in order                            | `deploy_project.ts`   |
+ * | the command's input and report                  | `deploy_project.ts`   |
+ * | the stages, in order                            | `deploy_run.ts`       |
  * | what the stages share                           | `deployment.ts`       |
  * | looking up, building and pulling images         | `images.ts`           |
  * | edits that would part a service from its data   | `data_guard.ts`       |
@@ -19,12 +20,11 @@
  * | edits that would leave a server's data behind   | `server_guard.ts`     |
  * | planning the servers of `replicated` services   | `server_plan.ts`      |
  * | what the plan says about them                   | `server_report.ts`    |
- * | setting them up                                 | `server_rollout.ts`   |
  * | the plan as text and as JSON                    | `plan_report.ts`      |
  * | what the loss of a host does to a service       | `host_loss.ts`        |
  * | the master's advice, in a Compose user's terms  | `advice.ts`           |
- * | the rollouts, and how far they got              | `rollouts.ts`         |
- * | the steps of a database's move to its server    | `database_move.ts`    |
+ * | the steps for the master, and their uploads     | `operation_steps.ts`  |
+ * | how far they have got                           | `results.ts`          |
  * | bounds                                          | `limits.ts`           |
  *
  * @module

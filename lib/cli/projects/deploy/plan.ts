@@ -139,7 +139,7 @@ export function convertOrRefuse(
 
 function choiceOptionsOf(
   target?: Target,
-): Pick<ConvertOptions, "choices" | "clusterVersion" | "hosts" | "undeployed"> {
+): Pick<ConvertOptions, "choices" | "hosts" | "undeployed"> {
   if (target === undefined) return { choices: {} };
   const { view } = target;
   const stored = view.apps.flatMap(({ name, choices }) => choices ? [[name, choices]] : []);
@@ -147,7 +147,6 @@ function choiceOptionsOf(
     .map(({ name }) => name);
   return {
     choices: Object.fromEntries(stored),
-    clusterVersion: view.clusterVersion,
     hosts: hostsOf(target),
     undeployed,
   };
@@ -362,18 +361,18 @@ async function planApp(
   const volumeOn = needsHome ? args.text("volume-on") : undefined;
   const local = await steps.LocalFiles.of(application, project.directory, context);
   const packed = prepared.addTo(await local.pack(session.signal));
-  const knowsRestarts = (view.clusterVersion ?? 0) >= 9;
   const request = {
     ...requestFor(deployment, application),
     ...volumeOn && { volumeOn },
-    ...knowsRestarts && args.isOn("force") && { restartsAll: true as const },
+    ...args.isOn("force") && { restartsAll: true as const },
   };
   const plan = await session.ask({
     op: "plan",
     ...request,
     ...assumptionsOf(app),
     ...prepared.fields,
-    ...knowsRestarts && { files: packed.files, changedSecrets: [...app.changedSecrets] },
+    files: packed.files,
+    changedSecrets: [...app.changedSecrets],
   });
   // The hazards were checked against `before`, so that release must still be live. From here on,
   // the master detects a concurrent deploy itself, by the rollout number in `plan.after`.

@@ -1,12 +1,12 @@
-/**
- * Plans the servers of `replicated` services, and refuses one that cannot succeed.
- *
- * A deploy token has no right to a server. So that it can tell whether the file still matches, the
- * deploy records what it has applied in a secret of the service's own application.
- */
+/** Plans the servers of `replicated` services, and refuses one that cannot succeed. */
 import { join } from "node:path";
 import { ClusterError, messageOf } from "../../../base/core/mod.ts";
 import type { ProjectApp, ProjectView } from "../../../hosting/apps/protocol/mod.ts";
+import {
+  APPLIED_SECRET,
+  appliedSecrets,
+  wantedSecrets,
+} from "../../../hosting/projects/protocol/mod.ts";
 import {
   checkService,
   describeFinding,
@@ -25,7 +25,6 @@ import {
 } from "../convert/mod.ts";
 import { FileTooLarge, readWhole } from "../../../base/whole_files/mod.ts";
 import { INIT_SCRIPTS_BYTES } from "../../limits.ts";
-import { checkRedirect, type Redirection } from "./database_move.ts";
 import { type Deployment, errorAbout, labelOf, sendSecrets } from "./deployment.ts";
 import { REPLICATED_HOSTS } from "./limits.ts";
 
@@ -57,25 +56,9 @@ export function isReplicated<App extends ConvertedApplication>(
   return app.server !== undefined;
 }
 
-/** The fact that makes the service's name lead to its server. */
-export function redirectionOf({ name, server: { program, service } }: ReplicatedApp): Redirection {
-  return { project: service.project, program: `${name}/${program}`, server: service.server };
-}
-
-/**
- * An application whose secrets say what its server has. They omit what counts only once. The
- * password has a secret of its own too, whose age tells a rollback when that last changed.
- */
-export function withRecord(app: ReplicatedApp): ReplicatedApp {
-  const { user, database, password, major, extensions, settings } = app.server.service;
-  const lists = [extensions.toSorted(), Object.entries(settings).sort()];
-  const record = JSON.stringify([user, database, password, major, ...lists]);
-  return { ...app, secrets: { REPLICATED_SERVER: record, REPLICATED_PASSWORD: password } };
-}
-
-/** An application whose record matches no file, for as long as its server is being changed. */
-export function withVoidRecord(app: ReplicatedApp): ReplicatedApp {
-  return { ...app, secrets: { ...withRecord(app).secrets, REPLICATED_SERVER: "changing" } };
+/** An application whose secrets say what its server is to get. */
+export function withWantedSecrets(app: ReplicatedApp): ReplicatedApp {
+  return { ...app, secrets: wantedSecrets(app.server.service) };
 }
 
 /** Finds out how each replicated service would change, by its application. It needs no image. */
@@ -99,14 +82,17 @@ async function compareServer(
   app: ReplicatedApp,
   { apps }: ProjectView,
 ): Promise<ServerChange | undefined> {
+  const { program, service, service: { project, server } } = app.server;
   const before = apps.find(({ name }) => name === app.name);
   if (before?.redirect === undefined) {
-    await checkRedirect(deployment.session, redirectionOf(app));
+    const wanted = { project, program: `${app.name}/${program}`, server };
+    await deployment.session.ask({ op: "plan-redirect", ...wanted });
     return before?.live ? "moves" : "new";
   }
-  if (!apps.some(({ name, live }) => name === app.server.service.server && live)) return "redeploy";
-  const reply = await sendSecrets(deployment, withRecord(app), { op: "compare" });
-  return reply?.added?.includes("REPLICATED_SERVER") === false ? undefined : "settings";
+  if (!apps.some(({ name, live }) => name === server && live)) return "redeploy";
+  const applied = { ...app, secrets: appliedSecrets(service) };
+  const reply = await sendSecrets(deployment, applied, { op: "compare" });
+  return reply?.added?.includes(APPLIED_SECRET) === false ? undefined : "settings";
 }
 
 /** Checks a server that changes against the hosts, and against the data that moves. */

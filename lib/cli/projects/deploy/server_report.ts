@@ -1,7 +1,6 @@
 /** What a project's plan says about the servers of `replicated` services. */
 import { formatAge } from "../../../base/core/mod.ts";
 import { describeFinding } from "../../commands/postgres/mod.ts";
-import { MOVE_RESTART_MS } from "../../limits.ts";
 import { formatBytes } from "../../terminal/mod.ts";
 import { optionLine } from "../convert/mod.ts";
 import { objectOf } from "../model/mod.ts";
@@ -15,25 +14,24 @@ export interface MoveReport {
   readonly server: string;
   readonly databases: readonly string[];
   readonly bytes: number;
-  /** The services that stop after the move, to start their new release. */
+  /** The services that start their new release at the end of that pause. */
   readonly restarts: readonly string[];
-  /** An estimate, which includes those restarts. */
+  /** An estimate. */
   readonly pauseMs: number;
 }
 
 /** The move that a deploy would make for a service, if any. */
 export function movesOf(app: PlannedServer, restarts: readonly string[]): MoveReport[] {
   if (app.survey === undefined) return [];
-  const { databases, bytes } = app.survey;
+  const { databases, bytes, pauseMs } = app.survey;
   const { server } = app.service;
-  const pauseMs = app.survey.pauseMs + (restarts.length > 0 ? MOVE_RESTART_MS : 0);
   return [{ service: labelOf(app), server, databases, bytes, restarts, pauseMs }];
 }
 
 /** The plan's first line. */
 export function moveLine({ service, server, bytes, restarts, pauseMs }: MoveReport): string {
   const again = restarts.length > 0
-    ? `, and a new release then restarts ${restarts.join(", ")}`
+    ? `, and then start; ${restarts.join(", ")} with the new release`
     : "";
   return `The site may pause for about ${formatAge(pauseMs)}: the clients of ${service} stop ` +
     `while its ${formatBytes(bytes)} of data move to ${server}${again}`;

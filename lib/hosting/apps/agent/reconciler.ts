@@ -122,7 +122,9 @@ export class Reconciler {
     }
     this.local.recordPause(assignment)
       .then(this.#changed, (error) => this.#warn("cannot store its pause", error));
-    this.#isAway ||= this.local.isStoppedByPause;
+    // A switch watches the new release for a while, in which it must serve.
+    const isSwitching = assignment.awaitsTurn || (task?.step === "switch" && pause === undefined);
+    this.#isAway = !isSwitching && (this.#isAway || this.local.isStoppedByPause);
   }
 
   /** Visitors get the maintenance page during a pause too. */
@@ -223,14 +225,16 @@ export class Reconciler {
   }
 
   #next(isOutdated: boolean): Work | undefined {
-    if (isOutdated) {
+    const assignment = this.#assignment;
+    const task = assignment?.task;
+    const isDue = task !== undefined && !this.#outcomes.has(task.key) && this.#hasTriedToStart;
+    const endsPause = isDue && task.step === "switch" && this.local.hasPauseChanged;
+    if (isOutdated && !endsPause) {
       const run = (signal: AbortSignal) =>
         this.#attempt(() => this.local.restart(signal, this.#changed), signal);
       return { goal: undefined, run };
     }
-    const assignment = this.#assignment;
-    const task = assignment?.task;
-    if (task !== undefined && !this.#outcomes.has(task.key) && this.#hasTriedToStart) {
+    if (isDue) {
       // A migration that is cut short may leave the data in a worse state than one that ends.
       const goal = task.step === "migrate" ? undefined : identityOf(task.to);
       return { goal, run: (signal) => this.#perform(task, signal) };

@@ -82,6 +82,13 @@ export class MemberFiles implements ReleaseStore {
     return this.#service.fetch(app, files, options);
   }
 
+  /** Fetches files that no release names yet. They are kept as if they had just been uploaded. */
+  async keepUpload(app: string, files: ReleaseFiles, options: FetchOptions): Promise<null> {
+    await this.fetch(app, files, options);
+    await this.#storage.transfer(app, files, () => Promise.resolve());
+    return null;
+  }
+
   /** See {@linkcode ReleaseStore.materialize}. */
   materialize(release: StoredRelease, options?: { readonly isFresh?: boolean }): Promise<string> {
     this.#storage.keep(release);

@@ -44,7 +44,6 @@ import {
 } from "./members/mod.ts";
 import { declare } from "./declarations.ts";
 import { DeclaredQueues } from "./declared_queues.ts";
-import { fencingTokenOf } from "./project_lock.ts";
 import { lostSecrets, pendingSecrets, untriedSecrets } from "./secret_versions.ts";
 import { StandbyKeeper } from "./standby/mod.ts";
 import { isAvailable, started, strayNote } from "./starts.ts";
@@ -347,6 +346,7 @@ export class Driver {
       if (due === "all") tickAt = clock.now() + DEPLOY_TICK_MS;
       try {
         const apps = isCurrent ? table.copy.apps : await this.read();
+        if (!isCurrent) await this.#dependencies.projects().takeOver();
         isCurrent = true;
         this.roster.prune();
         for (
@@ -374,10 +374,9 @@ export class Driver {
   }
 
   async #step(record: AppRecord): Promise<void> {
-    const { lock } = record.pause ?? {};
-    if (lock && await fencingTokenOf(this.#dependencies.state, lock) === undefined) {
-      // A request that has found the lock still held commits before the programs start again.
-      return await this.inTurn(() => this.write(record, { ...record, pause: null }));
+    const endsByItself = record.pause && !record.pause.restore;
+    if (endsByItself && !this.#dependencies.projects().isOperating(record.project ?? "")) {
+      return await this.write(record, { ...record, pause: null });
     }
     const lost = lostSecrets(this.#dependencies.secrets, record);
     if (lost.length < (record.lostSecrets?.length ?? 0)) {
@@ -398,10 +397,12 @@ export class Driver {
       ? this.#rollSecrets(record)
       : advance(record, this.#observe(record, rollout));
     if (next === record) return;
+    // Each member has ended the pause as it switched: see `assignmentOf`.
+    const ended = endsByItself && rolloutOf(next) === undefined ? { ...next, pause: null } : next;
     const { apps } = this.#dependencies.table.copy;
     await this.write(
       record,
-      withFittingOutput(record, next, apps, capacityOf(this.#dependencies).bytes),
+      withFittingOutput(record, ended, apps, capacityOf(this.#dependencies).bytes),
     );
   }
 

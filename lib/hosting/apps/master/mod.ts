@@ -7,7 +7,6 @@
  * | the members that a rollout needs, and its start  | `starts.ts`          |
  * | what a member is told, and has heard             | `briefing.ts`        |
  * | the versions of secrets that a rollout pins      | `secret_versions.ts` |
- * | a project's lock, and its check in requests      | `project_lock.ts`    |
  * | declaring queues and schedules                   | `declarations.ts`    |
  * | declared queues that are paused or unused        | `declared_queues.ts` |
  * | operators' requests                              | `requests/`          |
@@ -31,7 +30,14 @@ export type {
 } from "./members/mod.ts";
 export { type Declaration, declare } from "./declarations.ts";
 export { Driver, type MasterDependencies } from "./driver.ts";
-export { admitStaging, type Operator, OperatorRequest } from "./requests/mod.ts";
+export {
+  admitStaging,
+  type Operator,
+  OperatorRequest,
+  RedirectRequests,
+  unpausedHosts,
+} from "./requests/mod.ts";
+export { checkIdle } from "./starts.ts";
 export type { StandbyDriver, StandbyKeeper } from "./standby/mod.ts";
 export type { DeclaredQueues } from "./declared_queues.ts";
 export { type RestoreTarget, VolumeRestores } from "./volumes/mod.ts";

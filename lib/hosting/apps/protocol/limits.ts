@@ -6,12 +6,6 @@ export const APP_MEMBERS = 256;
 export const MESSAGE_CHARACTERS = 256;
 /** Milliseconds that one `follow` may wait. A client that has vanished is forgotten by then. */
 export const FOLLOW_WAIT_MS = 30_000;
-/** Milliseconds for which a project's lock outlasts a killed command: longer than an election. */
-export const PROJECT_LOCK_MS = 15_000;
-/** Applications that one can start after: as many as a cluster has. */
-export const NEEDED_APPS = 500;
-/** Volumes and databases in one restore of a project: each paused record lists them. */
-export const RESTORED_PARTS = 256;
 /** Words of a command for `muster exec`: a shell pattern may expand to many. */
 export const EXEC_WORDS = 4_096;
 /** Bytes of a command's input or output in one chunk: as base64, they fit a stream's chunk. */

@@ -14,7 +14,8 @@
  * image's record. `database_usage.ts` describes a PostgreSQL server,
  * and `disk_usage.ts` a member's disk. `redis_advice.ts` is shared by plans and refusals.
  * `advice.ts` has the codes and fields of the advice in plans and errors. `comparison.ts` has the
- * streams that compare a volume with another copy. `app_pages.ts` splits and joins a long `list`.
+ * streams that compare a volume with another copy. `app_pages.ts` splits and joins a long `list`,
+ * and `project_order.ts` sorts a project's applications.
  *
  * @module
  */
@@ -35,6 +36,7 @@ export type * from "./leftovers.ts";
 export * from "./limits.ts";
 export * from "./operations.ts";
 export type * from "./placement_views.ts";
+export * from "./project_order.ts";
 export * from "./project_views.ts";
 export * from "./redis_advice.ts";
 export * from "./release_streams.ts";

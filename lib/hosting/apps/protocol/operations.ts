@@ -21,20 +21,12 @@ import {
   type Shape,
   type Signatures,
   singleService,
-  string,
   tableService,
   unchecked,
 } from "../../../base/core/shapes/mod.ts";
 import type { DrainView } from "./drain_views.ts";
 import type { Leftovers, LinkUsers } from "./leftovers.ts";
-import {
-  APP_MEMBERS,
-  FOLLOW_WAIT_MS,
-  MESSAGE_CHARACTERS,
-  NEEDED_APPS,
-  PURGED_NAMES,
-  RESTORED_PARTS,
-} from "./limits.ts";
+import { APP_MEMBERS, FOLLOW_WAIT_MS, MESSAGE_CHARACTERS, PURGED_NAMES } from "./limits.ts";
 import type { ProjectView, RedirectPlan } from "./project_views.ts";
 import type { VariablesView } from "./variable_views.ts";
 import type { AppList, AppView, DeployPlan, ResumeView, RolloutView } from "./views.ts";
@@ -74,8 +66,6 @@ const node = line(256);
 const copy = line(64);
 const nodes = array(node, APP_MEMBERS);
 const author = { user: line(128), requestId: matching("an id", /^[\w-]{1,64}$/) };
-/** The project's lock that the caller holds. */
-const lock = object({ project, lease: integer(1) });
 const theRollout = reply<RolloutView>("the rollout");
 const theDrain = reply<DrainView>("`{id, name, isDrained, moving, stuck}`");
 /** The applications that are purged with this one, so that their use of its data does not count. */
@@ -106,8 +96,6 @@ export const APP_OPERATIONS = {
       restartsAll: boolean,
       assumedSecrets: array(line(256), PURGED_NAMES),
       changedSecrets: array(line(256), PURGED_NAMES),
-      // Ignored: see `KNOWS_CHOICES`.
-      knowsChoices: boolean,
     }),
     reply: reply<DeployPlan>("the plan"),
     rights: [forFile],
@@ -122,7 +110,6 @@ export const APP_OPERATIONS = {
       image,
       programImages,
       restartsAll: boolean,
-      lock,
       ...author,
     }),
     reply: theRollout,
@@ -132,7 +119,7 @@ export const APP_OPERATIONS = {
   rollback: operation({
     description: "Starts the rollout of an earlier release; by default the one before the live. " +
       "With `undo`, it also returns to the secrets from before its project's last deploy.",
-    request: object({ app }, { release: integer(1), undo: boolean, lock, ...author }),
+    request: object({ app }, { release: integer(1), undo: boolean, ...author }),
     reply: theRollout,
     rights: [forApp],
     http: "POST /apps/:app/rollback",
@@ -154,7 +141,7 @@ export const APP_OPERATIONS = {
   }),
   undeploy: operation({
     description: "Stops an application, and deletes its releases and schedules.",
-    request: object({ app }, { after: integer(0), lock, ...author }),
+    request: object({ app }, { after: integer(0), ...author }),
     reply: theRollout,
     rights: ["admin"],
     audited: true,
@@ -247,19 +234,10 @@ export const APP_OPERATIONS = {
     rights: ["see"],
   }),
   "lock-project": operation({
-    description: "Takes a project's lock if it is free. With `lease`, renews or releases it.",
-    request: object({ project }, { app, lease: integer(1), release: boolean }),
-    reply: reply<{ held: { lease: number; token: number } | null }>("`{held}`"),
-    rights: [{
-      description: "`operate`, or `deploy` for `app`, which must be in the project",
-      needs: (request: object): Need[] => [{ action: "operate", or: needToDeploy(request) }],
-    }],
-  }),
-  "set-needs": operation({
-    description: "Stores which applications of its project start before this one.",
-    request: object({ app, needs: array(app, NEEDED_APPS), lock }),
-    reply: reply<Record<string, never>>("`{}`"),
-    rights: [forApp],
+    description: "Is always refused: see `PROJECTS_NEED_COMMAND`.",
+    request: object({ project }, { app }),
+    reply: reply<never>("nothing"),
+    rights: ["see"],
   }),
   "plan-undo": operation({
     description: "Checks a `rollback` with `undo`, and names the secrets that it would change.",
@@ -267,30 +245,15 @@ export const APP_OPERATIONS = {
     reply: reply<{ secrets: string[] }>("`{secrets}`"),
     rights: [forApp],
   }),
-  pause: operation({
-    description: "Stops an application on all members until `lock` ends, or with `restore` " +
-      "until `off`. Repeat it until no member is `running` it. With `keepsPrograms`, it stops " +
-      "only new commands and tunnels.",
-    request: object({ app, lock }, {
-      restore: object({ backup: line(64), done: array(line(256), RESTORED_PARTS) }),
-      keepsPrograms: boolean,
-      off: boolean,
-    }),
-    reply: reply<{ id?: number; running: string[]; away: string[] }>("`{id, running, away}`"),
-    rights: ["admin"],
-    audited: true,
-  }),
-  redirect: operation({
-    description: "Leads the host names for a program to a server, and undeploys the program. " +
-      "If it runs, that needs `lock`, and the `stamp` of a dry run with it and its clients paused.",
+  "plan-redirect": operation({
+    description: "Checks that a server can replace a program, and names that program's clients.",
     request: object({
       project,
       program: matching("APP/PROGRAM", /^[a-z0-9][a-z0-9_-]{0,62}\/[^\s\p{Cc}]{1,128}$/u),
       server: app,
-    }, { isDryRun: boolean, lock, stamp: string }),
+    }),
     reply: reply<RedirectPlan>("`{isDone, clients, stamp}`"),
     rights: ["admin"],
-    audited: true,
   }),
   "end-redirect": operation({
     description: "Lets the program that an undeployed server has replaced be deployed again.",

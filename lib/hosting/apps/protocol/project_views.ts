@@ -1,38 +1,23 @@
-import type { JsonObject } from "../../../base/core/mod.ts";
+import { ClusterError, type JsonObject } from "../../../base/core/mod.ts";
 import type { ReleaseImage } from "./images.ts";
 import type { RolloutView } from "./views.ts";
 
-/** One command's hold on a project. The master refuses requests that name a lost one. */
-export interface ProjectLock {
-  /** The project. */
-  readonly project: string;
-  /** The lease that holds the lock. Once it has ended, it never comes back. */
-  readonly lease: number;
-}
-
-/** How far a restore of a project has got. */
-export interface ProjectRestore {
-  /** The id of the backup. */
-  readonly backup: string;
-  /** The volumes and databases that are restored, as `APP/NAME`. */
-  readonly done: string[];
-}
-
-/** Why no member runs an application. Either `lock` or `restore` is set. */
+/** Why no member runs an application. */
 export interface Pause {
   /** Tells it from the application's other pauses. Members confirm it by that. */
   readonly id: number;
-  /** The pause ends by itself with this lock. */
-  readonly lock?: ProjectLock;
-  /** The pause lasts until it is lifted, since the data may be half restored. */
-  readonly restore?: ProjectRestore;
+  /**
+   * Set while its project's data may be half restored from this backup. Any other pause ends with
+   * the project's operation at the latest.
+   */
+  readonly restore?: { readonly backup: string };
   /** Set if its programs run on. Members then refuse only commands and tunnels. */
   readonly keepsPrograms?: true;
 }
 
 /** The last deploy of its project that has changed an application, or tried to. */
 export interface ProjectChange {
-  /** The fencing token of that deploy's lock, which is greater for a later deploy. */
+  /** The number of that operation, which is greater for a later deploy. */
   readonly deploy: number;
   /** When the rollout began, in Unix milliseconds. */
   readonly at: number;
@@ -42,17 +27,19 @@ export interface ProjectChange {
   readonly to: number | null;
 }
 
-/** The name of a project's lock. The prefix avoids those that scripts hold around a deploy. */
-export function projectLockName(project: string): string {
-  return `muster-project/${project}`;
-}
-
 /** Says why an application is paused, and how that ends. */
 export function pauseNote(project: string, { restore }: Pause): string {
   return restore === undefined
-    ? `paused by a command that holds the lock ${projectLockName(project)}`
-    : `paused until the restore of the backup ${restore.backup} has finished: to continue it, ` +
-      `run muster volume restore --project ${project}`;
+    ? `paused by a deploy or restore of ${project}, which ends by itself`
+    : `paused until the restore of the backup ${restore.backup} has finished: see ` +
+      `muster volume restore --project ${project}`;
+}
+
+/** A member that is cut off keeps running its programs, and one that returns starts them. */
+export function awayError(app: string, members: readonly string[]): ClusterError {
+  const reason = `Cannot pause ${app} without ${members.join(", ")}: bring that back, or use ` +
+    "muster remove for a member that is gone for good";
+  return new ClusterError("UNAVAILABLE", reason, { retryable: false });
 }
 
 /** A volume of one of a project's applications. */
@@ -113,6 +100,16 @@ export interface ProjectApp {
   };
 }
 
+/** A program of a project, and the server that is to replace it. */
+export interface Redirection {
+  /** The project. */
+  readonly project: string;
+  /** As `APP/PROGRAM`. */
+  readonly program: string;
+  /** The server's application. */
+  readonly server: string;
+}
+
 /** What it takes to replace a program with a server. */
 export interface RedirectPlan {
   /** Whether the server has replaced it. */
@@ -150,8 +147,6 @@ export interface ProjectView {
   readonly restoredApps?: readonly string[];
   /** The members that accept deploys, up or not. */
   readonly hosts: readonly ProjectHost[];
-  /** It decides which fields a release may have. Absent from older masters. */
-  readonly clusterVersion?: number;
   /** Whether the cluster is secured. */
   readonly canStoreSecrets: boolean;
   /** How many more applications fit. One that is deployed or has volumes is already counted. */

@@ -16,6 +16,7 @@ import {
 } from "../../../base/core/shapes/mod.ts";
 import { APPS } from "../limits.ts";
 import type { ReleaseImage } from "./images.ts";
+import { APP_MEMBERS } from "./limits.ts";
 import { APP_OPERATIONS, type AppOperations, needsOfAppRequest } from "./operations.ts";
 
 const app = matching("a name", /^[a-z0-9][a-z0-9_-]{0,62}$/);
@@ -56,6 +57,12 @@ export const FILES_SERVICE = tableService("muster.files", {
 export const FILES_READ_SERVICE = singleService("muster.files-read", { from: "member" }, {
   request: openObject({ app }, { holds: files }),
   reply: reply<boolean | null>(),
+});
+
+/** @internal Has a member fetch an upload that a later rollout needs, or keep it for longer. */
+export const FILES_FETCH_SERVICE = singleService("muster.files-fetch", { from: "voter" }, {
+  request: object({ app, files, sources: array(string, APP_MEMBERS) }),
+  reply: reply<null>(),
 });
 
 const request = object({

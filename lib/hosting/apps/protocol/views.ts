@@ -266,8 +266,10 @@ export interface AppView extends AvailabilityView {
   readonly awaitsHosts: boolean;
   /** The applications that start before it, by the last deploy of its Compose file. */
   readonly needs?: readonly string[];
-  /** Set while a command on its project has paused it. */
+  /** Set while an operation on its project has paused it. */
   readonly isPaused?: true;
+  /** Set if that is a restore which has replaced some data, and keeps failing or has ended. */
+  readonly isRestoreStuck?: true;
   /** Set while no member that is up has the files of the live release. */
   readonly lacksFiles?: true;
   /** The programs that it has replaced, as `APP/PROGRAM`. Their host names lead to it. */

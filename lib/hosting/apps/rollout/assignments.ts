@@ -82,6 +82,8 @@ export interface Assignment {
   readonly pause?: number;
   /** See `Pause.keepsPrograms`. */
   readonly keepsPrograms?: true;
+  /** Set if the pause ends with its turn in the rollout. Another member may be serving by now. */
+  readonly awaitsTurn?: true;
 }
 
 /** What a build with outputs has made. */
@@ -167,8 +169,7 @@ export function assignmentOf(record: AppRecord, node: NodeId, boot: string): Ass
     ...volumes && { volumes },
     ...record.standby && { standby: record.standby },
     ...record.maintenance && { isInMaintenance: true as const },
-    ...record.pause && { pause: record.pause.id },
-    ...record.pause?.keepsPrograms && { keepsPrograms: true as const },
+    ...pauseOf(record, node),
   };
   if (stray?.node === node) return { ...idle, task: { ...strayTask(stray), to: idle.run } };
   const state = rollout?.members.find(({ id }) => id === node)?.state ?? "away";
@@ -180,6 +181,22 @@ export function assignmentOf(record: AppRecord, node: NodeId, boot: string): Ass
   const to = step === "revert" ? idle.run : deploymentOf(record, rollout.to);
   const task = { key: taskKey(rollout, state), step, to, source: rollout.source };
   return { ...idle, run: step === "switch" ? to : idle.run, task };
+}
+
+/** A member goes from a pause straight to the new release, so that its programs start once. */
+function pauseOf(
+  record: AppRecord,
+  node: NodeId,
+): Pick<Assignment, "pause" | "keepsPrograms" | "awaitsTurn"> {
+  const { pause } = record;
+  if (!pause) return {};
+  const paused = { pause: pause.id, ...pause.keepsPrograms && { keepsPrograms: true as const } };
+  const rollout = rolloutOf(record);
+  if (pause.restore || rollout?.kind === "undeploy") return paused;
+  if (rollout?.step === "revert") return {};
+  if (rollout?.step !== "switch") return paused;
+  const state = rollout.members.find(({ id }) => id === node)?.state ?? "away";
+  return TASKS[state] === "switch" ? {} : { ...paused, awaitsTurn: true };
 }
 
 /** The `liveSites` of an application's assignments, if it has any. */

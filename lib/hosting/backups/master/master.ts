@@ -21,6 +21,18 @@ import { type FollowedTask, type Priority, type Task, Tasks } from "./tasks.ts";
 
 type Work = (task: FollowedTask) => Promise<object>;
 
+/** Work on the master that needs a task's result. */
+export interface BackupCaller {
+  /** Ends the task. */
+  readonly signal: AbortSignal;
+  /** Takes its progress. */
+  tell(step: string, bytes?: number, totalBytes?: number): void;
+  /** Whether it waits for backups in progress, as a retry does, instead of ending them. */
+  readonly isPatient: boolean;
+  /** Called once a volume's files have been fetched. If it throws, the volume stays as it is. */
+  readonly beforeReplace?: () => Promise<void>;
+}
+
 /** Follows the schedule and serves operators, while this node is the master. */
 export class BackupMaster {
   readonly #dependencies: BackupsDependencies & { readonly archives: Archives };
@@ -80,13 +92,27 @@ export class BackupMaster {
     return this.#tasks.follow(request.task);
   }
 
+  /** Runs a task for a project's restore, and returns its result. */
+  perform(
+    request: BackupRequest<"restore-volume" | "replay">,
+    caller: BackupCaller,
+  ): Promise<unknown> {
+    const [priority, work] = this.#workOf(request, caller.beforeReplace);
+    const isPatient = caller.isPatient && priority === "urgent";
+    this.#tasks.start(request.task, isPatient ? "routine" : priority, work);
+    return this.#tasks.resultOf(request.task, caller);
+  }
+
   /** Takes the repository from which to restore the cluster. Returns whether that is recorded. */
   recover(order: RecoveryOrder): boolean {
     this.#recovery.order = order;
     return this.#recovery.hasBegun;
   }
 
-  #workOf(request: Exclude<BackupRequest, { op: "status" | "follow" }>): [Priority, Work] {
+  #workOf(
+    request: Exclude<BackupRequest, { op: "status" | "follow" }>,
+    beforeReplace?: () => Promise<void>,
+  ): [Priority, Work] {
     const dependencies = this.#dependencies;
     const open = (task: Task) => Session.open(dependencies, task);
     switch (request.op) {
@@ -103,14 +129,17 @@ export class BackupMaster {
       case "forget":
         return ["routine", async (task) => await forget(await open(task), request)];
       case "plan-restore":
-        // It waits its turn, behind any restore that an interrupted command has left.
+        // It waits its turn, behind any restore of a volume.
         return ["routine", async (task) => await planRestore(await open(task), request)];
       case "plan-replay":
         return ["parallel", async (task) => await findReplay(await open(task), request)];
       case "replay":
         return ["parallel", (task) => replay(dependencies, task, request)];
       case "restore-volume":
-        return ["urgent", async (task) => await restoreVolume(await open(task), request)];
+        return [
+          "urgent",
+          async (task) => await restoreVolume(await open(task), request, beforeReplace),
+        ];
     }
   }
 

@@ -26,4 +26,4 @@
  *
  * @module
  */
-export { BackupMaster } from "./master.ts";
+export { type BackupCaller, BackupMaster } from "./master.ts";

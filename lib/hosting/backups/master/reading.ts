@@ -101,7 +101,8 @@ async function archivesAfter({ restic }: Session, run: Run): Promise<ArchiveSnap
 /** Replaces a volume with its backup. */
 export async function restoreVolume(
   session: Session,
-  { app, volume: name, node, pause, ...choice }: BackupRequest<"restore-volume">,
+  { app, volume: name, node, ...choice }: BackupRequest<"restore-volume">,
+  beforeReplace?: () => Promise<void>,
 ): Promise<TaskResults["restore-volume"]> {
   const { restores } = await session.dependencies.apps.onMaster();
   const { record, target } = await restores.plan({ app, name }, node);
@@ -114,7 +115,7 @@ export async function restoreVolume(
   const bytes = taggedNumber(snapshot, "bytes");
   const source = { app, name, snapshot: snapshot.id, bytes, ...kindOf(snapshot) };
   const [volumeId] = tagged(snapshot, "volume");
-  const warnings = await replaceVolume(session, source, target, { volumeId, pause });
+  const warnings = await replaceVolume(session, source, target, { volumeId, beforeReplace });
   warnings.push(...selection.warnings);
   if (skipped !== undefined) warnings.push(`There may be a later backup: ${skipped}`);
   warnings.push(...releaseWarnings(snapshot, record));
@@ -141,7 +142,10 @@ export async function replaceVolume(
   session: Session,
   { app, name, snapshot, bytes, hasImageUsers }: VolumeCopy,
   target: VolumeHost,
-  { volumeId, pause }: { volumeId?: string | undefined; pause?: number | undefined } = {},
+  { volumeId, beforeReplace }: {
+    volumeId?: string | undefined;
+    beforeReplace?: (() => Promise<void>) | undefined;
+  } = {},
 ): Promise<string[]> {
   const { dependencies: { apps, archives, node }, task } = session;
   const kind = hasImageUsers && { hasImageUsers };
@@ -154,10 +158,11 @@ export async function replaceVolume(
     await session.ask(target, job, volumePart(app, name)).catch((error) => {
       throw new ClusterError("FAILED", `${app}/${name} is unchanged: ${messageOf(error)}`);
     });
+    await beforeReplace?.();
     // The times up to now then stay restorable. A broken volume must be replaced even so.
     await archives.flush(app, name, task.signal);
     task.tell(`waiting for the programs and commands of ${app} to stop`);
-    const fetched = { node: target.id, copy, id, pause };
+    const fetched = { node: target.id, copy, id };
     return await restores.replace({ app, name }, fetched, task.signal);
   } catch (error) {
     const volumes = [...(await driver.read()).values()].flatMap(volumesOf);

@@ -23,7 +23,7 @@ type Plan = TaskResults["plan-restore"];
 /** Chooses the backup, and refuses unless each volume and archive can return to it. */
 export async function planRestore(
   session: Session,
-  { apps, servers, node, done = [], ...choice }: BackupRequest<"plan-restore">,
+  { apps, servers, node, ...choice }: BackupRequest<"plan-restore">,
 ): Promise<Plan> {
   const { driver, restores } = await session.dependencies.apps.onMaster();
   const all = await driver.read();
@@ -61,7 +61,6 @@ export async function planRestore(
     const own = ownVolume(part);
     if (own === undefined) continue;
     const { record, record: { name: app }, name } = own;
-    if (done.includes(`${app}/${name}`)) continue;
     const { target } = await restores.plan({ app, name }, node);
     if (kindOf(snapshot).hasImageUsers) checkRestoresOwners(target, `${app}/${name}`);
     warnings.push(...releaseWarnings(snapshot, record).map((text) => `${app}/${name}: ${text}`));

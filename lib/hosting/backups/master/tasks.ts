@@ -1,4 +1,12 @@
-import { type Clock, ClusterError, Semaphore, setNewest, sleep } from "../../../base/core/mod.ts";
+import {
+  type Clock,
+  ClusterError,
+  type ErrorCode,
+  onAbort,
+  Semaphore,
+  setNewest,
+  sleep,
+} from "../../../base/core/mod.ts";
 import { KEPT_TASKS, OPEN_TASKS, PROGRESS_MS } from "../limits.ts";
 import type { Progress, TaskView } from "../protocol/mod.ts";
 
@@ -79,6 +87,23 @@ export class Tasks {
       setNewest(this.#ended, id, view, KEPT_TASKS);
       open.ended.abort();
     });
+  }
+
+  /** Follows a task for a caller on this node, whose signal ends it. Returns its result. */
+  async resultOf(id: string, { signal, tell }: Task): Promise<unknown> {
+    const stopListening = onAbort(signal, () => this.#open.get(id)?.abort.abort(signal.reason));
+    try {
+      while (true) {
+        const { progress, result, error } = await this.follow(id);
+        if (result !== undefined) return result;
+        if (progress === undefined) {
+          throw new ClusterError(error?.code as ErrorCode, `${error?.message}`);
+        }
+        tell(progress.step, progress.bytes, progress.totalBytes);
+      }
+    } finally {
+      stopListening();
+    }
   }
 
   /** Describes a task, once it has ended or after a moment. */

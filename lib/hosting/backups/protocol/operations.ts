@@ -9,7 +9,7 @@ import {
   type RequestOf,
   tableService,
 } from "../../../base/core/shapes/mod.ts";
-import { RESTORED_PARTS } from "../../apps/protocol/mod.ts";
+import { PURGED_NAMES } from "../../apps/protocol/mod.ts";
 import { REPOSITORY_ACCESS } from "./access.ts";
 import {
   KEPT_RUNS,
@@ -27,7 +27,7 @@ export const RUN_ID = /^[\w-]{1,8}-\d{1,15}$/;
 
 const id = matching("the id of a run", RUN_ID);
 const name = matching("a name", /^[a-z0-9][a-z0-9_-]{0,62}$/);
-const names = array(name, RESTORED_PARTS);
+const names = array(name, PURGED_NAMES);
 const node = matching("a member", /^.{1,256}$/);
 const task = matching("an id", /^[\w-]{1,64}$/);
 const count = integer(0, KEPT_RUNS);
@@ -83,21 +83,16 @@ export const BACKUP_OPERATIONS = {
   }),
   "restore-volume": operation({
     description: "Starts to replace a volume with the backup that `at` or `id` selects, by " +
-      "default the latest. With `pause`, it fails once the pause with that id has ended.",
-    request: object({ task, app: name, volume: name }, { at, id, node, pause: integer(0) }),
+      "default the latest.",
+    request: object({ task, app: name, volume: name }, { at, id, node }),
     reply: theTask,
     rights: ["admin"],
     audited: true,
   }),
   "plan-restore": operation({
     description: "Starts to check that one backup restores the volumes of `apps`, and the " +
-      "archives of `servers` to its beginning. It skips the volumes that are `done`.",
-    request: object({ task, apps: names, servers: names }, {
-      at,
-      id,
-      node,
-      done: array(matching("APP/NAME", /^.{1,256}$/), RESTORED_PARTS),
-    }),
+      "archives of `servers` to its beginning.",
+    request: object({ task, apps: names, servers: names }, { at, id, node }),
     reply: theTask,
     rights: ["admin"],
   }),

@@ -61,7 +61,7 @@ MIN_CONNECTIONS = 2
 
 @dataclass(frozen=True)
 class Request:
-    """What `lib/cli/commands/postgres/load.ts` asks for."""
+    """What `lib/hosting/procedures/postgres/loads.ts` asks for."""
 
     # The server's name, for the commands that messages suggest.
     server: str

@@ -38,7 +38,7 @@ class ProgramFailure(Failure):
 
 
 def emit(**fields: object) -> None:
-    """Prints a line for `lib/cli/commands/postgres/load.ts`."""
+    """Prints a line for `lib/hosting/procedures/postgres/loads.ts`."""
     print(json.dumps(fields), flush=True)
 
 

@@ -52,7 +52,7 @@ REFUSALS = {
 
 @dataclass(frozen=True)
 class Source:
-    # "file", "server" or "directory", as in `LoadSource` of `lib/cli/commands/postgres/load.ts`.
+    # "file", "server" or "directory": see `LoadSource` in `hosting/procedures/postgres/loads.ts`.
     kind: str
     # Where pg_restore finds the dump, and the file descriptors that it must inherit for that.
     path: str

@@ -1,4 +1,4 @@
-"""The server side of `lib/cli/commands/postgres/moving/move.ts`: a move and its trial.
+"""The server side of `lib/hosting/projects/master/move_script.ts`: a move and its trial.
 
 The request comes on stdin, since it has the source's password.
 """

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { ClusterError, type Json } from "../../../../lib/base/core/mod.ts";
-import type { Database } from "../../../../lib/cli/commands/postgres/database.ts";
+import type { Database } from "../../../../lib/hosting/procedures/mod.ts";
 import { gatherStatus } from "../../../../lib/cli/commands/postgres/status_report.ts";
 import { statusText } from "../../../../lib/cli/commands/postgres/status_text.ts";
 import { paletteFor } from "../../../../lib/cli/terminal/mod.ts";

@@ -1,5 +1,5 @@
 /** The commands on a whole Compose project, on a real node with BusyBox images and restic. */
-import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { Host } from "../../../hosting/apps/host.ts";
 import { succeeds } from "../../../hosting/apps/images/needs.ts";
 import { giveOwnTun, NEEDS_OWN_TUN } from "../../../hosting/apps/images/own_tun.ts";
@@ -133,7 +133,7 @@ Deno.test(
         );
         assertMatch(first, /shop-web returns from release 3 to 2, with the earlier PASSWORD/);
         assertNotMatch(first, /shop-db/);
-        assertNotMatch(await shop.run("rollback --project shop"), /shop-web/);
+        assertNotMatch(await shop.run("rollback --project shop"), /returns from/);
         assertMatch(await shop.run("rollback --project shop"), /nothing of that deploy is left/);
         assertEquals(await shop.page(), "two hunter2-two old old");
         assertMatch(await shop.deploy("two"), /db, web, gate unchanged/);
@@ -147,38 +147,24 @@ Deno.test(
       await host.shown("status --json", /"completeAt":(\d).*"progress":null/);
       await shop.store("new");
 
-      await t.step("an interrupted restore serves nothing, even after a restart", async () => {
-        assertMatch(await shop.run("volume restore --project shop", 2), /confirm with --yes/);
-        assertEquals(await shop.page(), "two hunter2-two new new");
-        await shop.run("volume restore --project shop --yes", 130, /: Restored$/);
-        await host.cluster.leave(host.node);
-        await host.start("--isolate");
-        assertMatch(await shop.run("start --project shop", 1), /paused until the restore/);
-        assertMatch(await shop.deploy("two", 1), /muster volume restore --project shop/);
-        assertMatch(await shop.run("backups run", 1), /its project is being restored/);
-        assertEquals(await shop.page(), 503);
-      });
-
-      await t.step("it continues with the same backup, and keeps the replaced data", async () => {
-        const output = await shop.run("volume restore --project shop --yes");
-        assertEquals(output.match(/: Restored$/gm)?.length, 1);
-        assertEquals(await shop.page(), "two hunter2-two old old");
-        const { volumes } = JSON.parse(await host.muster("volume list --json"));
-        assertEquals(volumes.map((each: { previousCopies: [] }) => each.previousCopies.length), [
-          1,
-          1,
-        ]);
-      });
-
-      await t.step("a backup that lacks a volume is refused", async () => {
-        const output = await shop.run("volume restore --project shop --yes", 1);
-        assertMatch(output, /lacks volume:shop-db\/rows.*--backup \w+-1\n.*nothing has changed/s);
-      });
+      await t.step(
+        "an interrupted restore goes on after a restart, and keeps the replaced data",
+        async () => {
+          assertMatch(await shop.run("volume restore --project shop", 2), /confirm with --yes/);
+          assertEquals(await shop.page(), "two hunter2-two new new");
+          await shop.run("volume restore --project shop --yes", 130, /: Restored /);
+          await host.cluster.leave(host.node);
+          await host.start("--isolate");
+          await shop.run("start --project shop");
+          assertEquals(await shop.page(), "two hunter2-two old old");
+          const { volumes } = JSON.parse(await host.muster("volume list --json"));
+          for (const { previousCopies } of volumes) assert(previousCopies.length > 0);
+        },
+      );
 
       await t.step("a purged project comes back", async () => {
         const undeployed = await shop.run("undeploy --project shop --purge --yes");
         assertEquals(orderIn(undeployed, "Undeployed"), "gate web db");
-        await shop.run("volume restore --project shop --yes", 130, /: Restored$/);
         await shop.run("volume restore --project shop --yes");
         assertNotMatch(await shop.deploy("four", 0, " --pull"), /starts without data/);
         assertEquals(await shop.page(), "four hunter2-four old old");

@@ -26,7 +26,7 @@ Deno.test("a stopped server is not started without consent", async () => {
     context: {},
     apps: [STOPPED_SERVER],
   } as unknown as ProjectRun;
-  await assertRejects(() => planRestore(run, {}, []), Error, "This would start pg-shop-db");
+  await assertRejects(() => planRestore(run, {}), Error, "This would start pg-shop-db");
 });
 
 Deno.test("a declined restore says that it has started the server", async () => {

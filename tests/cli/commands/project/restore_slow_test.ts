@@ -1,5 +1,5 @@
-/** Interrupts the restore of a project while restic downloads, on a real node. */
-import { assertEquals, assertMatch } from "@std/assert";
+/** Holds the restore of a project while restic downloads, on a real node. */
+import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { existsSync } from "node:fs";
 import { BackupSite, NEEDS_RESTIC } from "../../../hosting/backups/backup_site.ts";
 import { startProgram } from "../../../support/cli_harness.ts";
@@ -67,68 +67,45 @@ Deno.test(
         assertMatch(await site.ok(`${RESTORE} --dry-run`), /web uses db\/main.*is not restored/);
       });
 
-      const download = hold(site, "restore");
-      const output = await interrupt(site, `--yes --at ${first.startedAt}`, download.reached());
-      await t.step("the advice on how to continue names the backup", () => {
-        assertMatch(output, new RegExp(`to continue, run muster ${RESTORE} --backup ${first.id}`));
-      });
-      await t.step("a dry run gives nothing up", async () => {
-        await site.fails(`${RESTORE} --cancel --dry-run --yes`, /--cancel takes no --dry-run/);
-      });
-      const [{ pause }] = JSON.parse(
-        await site.ok('call ada muster.apps {"op":"project","project":"shop"}'),
-      ).apps;
-      await t.step("a download that ends after --cancel replaces nothing", async () => {
+      await t.step("a download that is canceled replaces nothing, and pauses nothing", async () => {
         {
-          using _download = download;
-          await site.ok(`${RESTORE} --cancel --yes`);
+          using download = hold(site, "restore");
+          const output = await interrupt(site, `--yes --at ${first.startedAt}`, download.reached());
+          assertMatch(output, new RegExp(`The master goes on.*muster ${RESTORE} --cancel`));
+          assertNotMatch(await site.ok("releases web"), /paused/);
+          await site.fails(`${RESTORE} --cancel --dry-run --yes`, /--cancel takes no --dry-run/);
+          await site.fails(`${RESTORE} --at ${second.startedAt}`, /to start over/);
+          assertMatch(await site.ok(`${RESTORE} --cancel`), /no data was replaced/);
         }
         await idle();
         assertEquals(Deno.readTextFileSync(file), "latest");
       });
-      await t.step("nor does one that begins after --cancel", async () => {
-        const task = "late";
-        const request = {
-          op: "restore-volume",
-          task,
-          app: "web",
-          volume: "files",
-          pause: pause.id,
-        };
-        await site.ok(`call ada muster.backups ${JSON.stringify(request)}`);
-        const follow = `call ada muster.backups ${JSON.stringify({ op: "follow", task })}`;
-        await site.until(follow, /web\/files is unchanged: its project's restore has ended/);
-        assertEquals(Deno.readTextFileSync(file), "latest");
+
+      await t.step("--backup starts over with another backup", async () => {
+        {
+          using download = hold(site, "restore");
+          await interrupt(site, `--yes --backup ${first.id}`, download.reached());
+          site.replaceCommands({});
+          await site.ok(`${RESTORE} --yes --backup ${second.id}`);
+        }
+        assertEquals(Deno.readTextFileSync(file), "second");
       });
 
-      {
-        using download = hold(site, "restore");
-        await interrupt(site, `--yes --backup ${first.id}`, download.reached());
-      }
-      await t.step("--at does not continue with another backup", async () => {
-        assertMatch(await site.ok(`${RESTORE} --dry-run --at ${first.startedAt}`), /^Continuing/m);
-        await site.fails(`${RESTORE} --dry-run --at ${second.startedAt}`, /to start over/);
+      await t.step("a backup lacks half-restored volumes, and is refused later", async () => {
+        await site.deploy("mail", 1, { project: "shop", volumes: { files: { path: "files" } } });
+        await site.ok("backups run");
+        const files = [file, file.replace("/web/", "/mail/")];
+        for (const each of files) Deno.writeTextFileSync(each, "changed");
+        // Downloads fail once the first volume has been replaced.
+        const checks = files.map((each) => `grep -q changed ${each}`).join(" && ");
+        site.replaceCommands({ restore: `${checks} && exec restic "$@"` });
+        await site.fails(`${RESTORE} --yes`, /stays paused, and the master retries/);
+        await site.fails("backups run", /its project is being restored/);
+        await site.ok(`${RESTORE} --cancel --yes`);
+        site.replaceCommands({});
+        const { runs } = JSON.parse(await site.ok("backups list --json"));
+        const partial = runs.find(({ missed }: { missed: unknown[] }) => missed.length > 0);
+        await site.fails(`${RESTORE} --yes --backup ${partial.id}`, /lacks volume:/);
       });
-      await t.step(
-        "a backup that begins during the restore lacks the volumes, and is repeated",
-        async () => {
-          let running;
-          {
-            using upload = hold(site, "backup");
-            running = site.run("backups run");
-            await upload.reached();
-            await site.ok(`${RESTORE} --cancel --yes`);
-          }
-          // The end of the restore has overtaken that run, so another has followed it.
-          assertMatch((await running).out, /is complete/);
-          const [during, after] = JSON.parse(await site.ok("backups list --json")).runs
-            .toSorted((a: { startedAt: number }, b: { startedAt: number }) =>
-              a.startedAt - b.startedAt
-            )
-            .slice(-2);
-          assertMatch(JSON.stringify(during.missed), /web\/files/);
-          assertEquals(after.missed, []);
-        },
-      );
     }),
 );

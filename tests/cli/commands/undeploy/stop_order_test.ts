@@ -1,9 +1,9 @@
 import { assertEquals, assertThrows } from "@std/assert";
 import type { JsonObject } from "../../../../lib/base/core/mod.ts";
-import type { OrderedApp } from "../../../../lib/cli/commands/apps/mod.ts";
 import { stopOrder } from "../../../../lib/cli/commands/undeploy/stop_order.ts";
 import { readApplication } from "../../../../lib/hosting/apps/config/mod.ts";
 import { imageView } from "../../../../lib/hosting/apps/master/status/images.ts";
+import type { OrderedApp } from "../../../../lib/hosting/apps/protocol/mod.ts";
 
 function service(name: string, main: JsonObject, more: Partial<OrderedApp> = {}): OrderedApp {
   return {

@@ -35,7 +35,6 @@ const OWNED: Example = {
   },
   paths: { files: { kind: "empty", owner: "1000:100" } },
   hosts: [ADA],
-  clusterVersion: 9,
 };
 const OWNER = "shop-web.volumes.dir-files.owner";
 
@@ -57,12 +56,12 @@ testRows([
     liveFiles: { "shop-web": { volumes: { "dir-files": { path: "/files", owner: "33:33" } } } },
     fields: { [OWNER]: "33:33" },
   },
-  ...[{ clusterVersion: 8 }, { hosts: [GRACE] }].map((cluster) => ({
-    name: `no owners are written with other ${Object.keys(cluster)}`,
+  {
+    name: "no owners are written for hosts without a user pool",
     ...OWNED,
-    ...cluster,
+    hosts: [GRACE],
     fields: { [OWNER]: undefined, "web.directories": undefined },
-  })),
+  },
   {
     name: "an invalid option of tmpfs is refused",
     ...OWNED,

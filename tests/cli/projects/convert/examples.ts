@@ -41,7 +41,6 @@ export interface Example
   images?: Record<string, Partial<ImageConfig>>;
   existingVolumes?: ExistingVolume[];
   canStoreSecrets?: boolean;
-  clusterVersion?: number;
 }
 
 /** An example, and what must come of it. */
@@ -78,12 +77,11 @@ export function convert(example: Example): Conversion {
   const { choices = Object.fromEntries(names.map((name) => [`shop-${name}`, released])) } = example;
   const images = withDefaults(PLAIN_IMAGE, example.images);
   const options = { images, existingVolumes, canStoreSecrets, choices, hosts, undeployed };
-  const { liveFiles = {}, programsWithData = {}, clusterVersion } = example;
+  const { liveFiles = {}, programsWithData = {} } = example;
   return convertProject(projectOf(example), {
     ...options,
     liveFiles,
     programsWithData,
-    clusterVersion,
   });
 }
 

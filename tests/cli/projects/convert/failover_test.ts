@@ -20,7 +20,6 @@ const SHOP: Example = {
   },
   images: { cache: { volumes: ["/data"], entrypoint: ["docker-entrypoint.sh"] } },
   hosts: [ADA],
-  clusterVersion: 9,
 };
 const MEDIA = { volumes: { media: { source: "/mnt/media" } } };
 const OPTIONS = { failover: true, media: MEDIA, web: SITE };
@@ -59,11 +58,6 @@ Deno.test("a service's own setting wins", () => {
   for (const { name, own, expected } of cases) {
     assertEquals(protectionsOf({ ...SHOP, options: { ...OPTIONS, [name]: own } })[name], expected);
   }
-});
-
-Deno.test("no plan promises a waiting standby before the cluster is upgraded", () => {
-  const { web } = protectionsOf({ ...SHOP, options: OPTIONS, clusterVersion: 8 });
-  assertEquals(web, "asynchronous standby");
 });
 
 Deno.test("a database with a shell script moves when the line is added, and at no other deploy", () => {

@@ -147,17 +147,16 @@ Deno.test(
         assertNotMatch(await host.muster("secret list"), /shop/);
       });
 
-      await t.step("a deploy that is interrupted at each step continues", async () => {
+      await t.step("an interrupted deploy goes on, and the same command follows it", async () => {
         assertMatch(await shop.interrupt("pull"), /nothing has changed$/);
         assertMatch(await shop.interrupt(/Pulled/), /db, migrate, web not started/);
-        assertMatch(await shop.interrupt(/^db: .* has started/), /db still rolling out/);
         assertMatch(
-          await shop.interrupt(/^migrate: .* has started/),
-          /db unchanged; migrate still/,
+          await shop.interrupt(/^db: .* has started/),
+          /db still rolling out; migrate, web not started. The master goes on with the deploy/,
         );
-        assertMatch(await shop.interrupt(/^web: .* has started/), /migrate deployed.*web still/);
-        assertMatch(await shop.deploy(0), /migrate deployed; db, web unchanged$/);
-        assertEquals(await shop.liveReleases(), { db: 1, migrate: 3, web: 1 });
+        const followed = await shop.deploy(0);
+        assertMatch(followed, /Following the deploy of shop.*db, migrate, web deployed$/s);
+        assertEquals(await shop.liveReleases(), { db: 1, migrate: 1, web: 1 });
         assertEquals(await shop.page(), "one hunter2-a started");
       });
 
@@ -184,25 +183,23 @@ Deno.test(
         const { services: [db, migrate, web] } = JSON.parse(await shop.deploy(0, "--json"));
         assertEquals([db.changes, web.changes, migrate.digest], [[], ["image"], db.digest]);
         assertEquals(await shop.page(), "two hunter2-a started");
-        assertNotMatch(await shop.deploy(0), /lock:muster-project/);
       });
       shop.token = host.token;
 
-      await t.step("a stored secret waits for the repeated deploy, which also prunes", async () => {
+      await t.step("a new secret waits for the repeated deploy, which also prunes", async () => {
         shop.file = COMPOSE_FILE.replace(/ {2}migrate:\n( {4}.*\n)+|.*completed.*\n/g, "");
         shop.password = "hunter2-b";
         assertMatch(await shop.interrupt("upload"), /shop-migrate .* until --prune/);
         assertEquals(await shop.page(), "two hunter2-a started");
-        assertMatch(
-          await shop.interrupt(/undeploy has started/, "--prune"),
-          /secrets.*web deployed/s,
-        );
+        assertMatch(await shop.deploy(0, "--prune"), /secrets.*web deployed.*migrate undeployed$/s);
         assertEquals(await shop.page(), "two hunter2-b started");
       });
 
       await t.step("an undone edit of a secret leaves no staged value", async () => {
         shop.password = "hunter2-c";
-        await shop.interrupt("upload");
+        shop.file = shop.file.replace("web: {", "web: { startTimeoutMs: 1,");
+        await shop.deploy(1);
+        shop.file = shop.file.replace(" startTimeoutMs: 1,", "");
         assertMatch(await host.muster("secret list"), /waits for a deploy/);
         shop.password = "hunter2-b";
         assertMatch(await shop.deploy(0), /db, web unchanged$/);
@@ -310,12 +307,13 @@ Deno.test(
 
       await t.step("a second deploy waits for the first", async () => {
         const { file } = shop;
-        shop.file = file.replace("learner: { minHealthyMs: 0", "learner: { minHealthyMs: 100000");
+        shop.file = file.replace("learner: { minHealthyMs: 0", "learner: { minHealthyMs: 100000")
+          .replace("command: httpd", "command: httpd -v");
         const first = shop.start([]);
         await first.line(/^learner: .* has started/);
         shop.file = file.replace("9999", "9998");
         const second = shop.start([]);
-        await second.line(/^Waiting for another deploy or command of shop/);
+        await second.line(/^Following the deploy of shop/);
         await host.muster("rollback shop-learner --cancel");
         await outputOf(first, 1);
         assertMatch(await outputOf(second, 0), /server deployed; learner unchanged$/);

@@ -2,11 +2,7 @@ import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { ClusterError } from "../../../../lib/base/core/mod.ts";
 import type { ConvertedApplication } from "../../../../lib/cli/projects/convert/mod.ts";
 import { forEachApp } from "../../../../lib/cli/projects/deploy/deployment.ts";
-import {
-  type AppResult,
-  orderAdvice,
-  ProjectRollouts,
-} from "../../../../lib/cli/projects/deploy/rollouts.ts";
+import { type AppResult, orderAdvice } from "../../../../lib/cli/projects/deploy/results.ts";
 import { eventually } from "../../../support/eventually.ts";
 
 function app(name: string, ...needs: string[]): ConvertedApplication {
@@ -43,20 +39,4 @@ Deno.test("a failure that holds back a new service suggests depends_on", () => {
   const api: AppResult = { app: "shop-api", services: ["api"], outcome: "pending", live: null };
   assertMatch(orderAdvice([web, api])!, /^If web needs .* depends_on$/);
   assertEquals(orderAdvice([web, { ...api, live: 1 }]), undefined);
-});
-
-Deno.test("a deploy fails if a concurrent one has replaced its staged secrets", async () => {
-  const nothing = () => Promise.resolve();
-  // The master still reports a difference after the rollout.
-  const client = { askTogether: () => Promise.resolve({ changed: ["KEY"] }) };
-  const deployment = {
-    args: { isOn: () => false },
-    project: { name: "shop" },
-    session: { client, branch: () => ({ say: nothing, fence: {} }) },
-    steps: { sayLeftOut: nothing, sendRelease: nothing },
-  };
-  const web = { ...app("web"), secrets: { KEY: "a" }, changes: ["secrets"], release: { plan: {} } };
-  const rollouts = new ProjectRollouts(deployment as never, { servers: [], apps: [web] } as never);
-  const images = { pull: nothing, imagesOf: nothing };
-  await assertRejects(() => rollouts.run(images as never, ""), ClusterError, "has changed KEY");
 });

@@ -1,11 +1,11 @@
 import { assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { systemPorts } from "../../../../lib/base/io/mod.ts";
-import { onceReported } from "../../../../lib/cli/programs/database_servers.ts";
 import {
   chooseMember,
   chooseOnceReported,
 } from "../../../../lib/hosting/apps/exec/choose_member.ts";
 import type { AppView } from "../../../../lib/hosting/apps/protocol/mod.ts";
+import { onceReported } from "../../../../lib/hosting/procedures/mod.ts";
 
 /** The choice between the voter ada, in that state, and the approved `--join` machine bob. */
 function chosen(state: string, program?: string, volumeOn?: string): string {

@@ -1,5 +1,6 @@
 import { ClusterError } from "../../../../base/core/mod.ts";
 import type { VolumeList } from "../../../../hosting/apps/protocol/mod.ts";
+import { MASTER_OUTAGE_MS } from "../../../../hosting/procedures/mod.ts";
 import { confirm, YES_FLAG } from "../../../arguments/confirm.ts";
 import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG } from "../../../arguments/flag_values.ts";
 import type { ParsedArguments } from "../../../arguments/flags.ts";
@@ -7,11 +8,10 @@ import type { Command } from "../../../command.ts";
 import { EXIT, UsageError } from "../../../exit_code.ts";
 import { printResult } from "../../../output/print_result.ts";
 import { AppSession } from "../app_session.ts";
-import { ROLLOUT_OUTAGE_MS } from "../limits.ts";
 import { deadlineOf, parseVolume, volumeOf } from "./arguments.ts";
 import { afterMove } from "./moving.ts";
 import { keptLines } from "./outcome.ts";
-import type { VolumeRun } from "./programs.ts";
+import type { VolumeRun } from "./run.ts";
 
 /** What the command line asks for. */
 interface Wanted {
@@ -99,7 +99,7 @@ async function convertAll(run: VolumeRun, wanted: Wanted): Promise<VolumeList> {
   const { session } = run;
   while (true) {
     const request = { op: "convert-volumes", ...wanted } as const;
-    const { converting, ...started } = await session.ask(request, ROLLOUT_OUTAGE_MS);
+    const { converting, ...started } = await session.ask(request, MASTER_OUTAGE_MS);
     if (converting === undefined) return started;
     const { volume, owner } = converting;
     const title = `${wanted.app}/${volume}`;

@@ -15,11 +15,10 @@
  * | `delete`, and repeating it safely | `delete_command.ts`, `deletion.ts` |
  * | their shared arguments            | `arguments.ts`                     |
  * | following a move                  | `moving.ts`                        |
- * | waiting for a volume's programs   | `programs.ts`                      |
+ * | what their steps share            | `run.ts`                           |
  * | saying where a volume is now      | `outcome.ts`                       |
  *
  * @module
  */
 export { volumeCommand } from "./command.ts";
-export { awaitReady } from "./programs.ts";
 export { restoreCommand as volumeRestoreCommand } from "./restore_command.ts";

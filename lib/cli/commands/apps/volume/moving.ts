@@ -5,8 +5,9 @@ import type {
   VolumeView,
 } from "../../../../hosting/apps/protocol/mod.ts";
 import { ClusterError, sleep } from "../../../../base/core/mod.ts";
-import { MOVE_CHECK_MS, PROMOTION_SETTLE_MS, ROLLOUT_OUTAGE_MS } from "../limits.ts";
-import type { VolumeRun } from "./programs.ts";
+import { MASTER_OUTAGE_MS } from "../../../../hosting/procedures/mod.ts";
+import { MOVE_CHECK_MS, PROMOTION_SETTLE_MS } from "../limits.ts";
+import type { VolumeRun } from "./run.ts";
 import { volumeOf } from "./arguments.ts";
 
 /** What a move does, by its view's `moveAwaits`. */
@@ -35,12 +36,12 @@ export async function afterMove(
       throw new ClusterError("TIMEOUT", `The move goes on: see muster volume list ${app}`);
     }
     await sleep(clock, MOVE_CHECK_MS);
-    list = await session.ask({ op: "volumes", app }, ROLLOUT_OUTAGE_MS);
+    list = await session.ask({ op: "volumes", app }, MASTER_OUTAGE_MS);
   }
   const settledAt = Math.min(endAt, clock.now() + PROMOTION_SETTLE_MS);
   while (list.volumes.some(isSettling) && clock.now() < settledAt) {
     await sleep(clock, MOVE_CHECK_MS);
-    list = await session.ask({ op: "volumes", app }, ROLLOUT_OUTAGE_MS);
+    list = await session.ask({ op: "volumes", app }, MASTER_OUTAGE_MS);
   }
   return list;
 }

@@ -6,14 +6,14 @@ import {
   type VolumeView,
 } from "../../../../hosting/apps/protocol/mod.ts";
 import { ClusterError } from "../../../../base/core/mod.ts";
+import { awaitPrograms, MASTER_OUTAGE_MS } from "../../../../hosting/procedures/mod.ts";
 import type { CommandContext } from "../../../context.ts";
 import { EXIT } from "../../../exit_code.ts";
 import { keptOverrides } from "../../../programs/overrides.ts";
 import { sanitize } from "../../../terminal/mod.ts";
 import type { AppSession } from "../app_session.ts";
 import { awaitCopies } from "../copies.ts";
-import { ROLLOUT_OUTAGE_MS } from "../limits.ts";
-import { awaitPrograms, type VolumeRun } from "./programs.ts";
+import type { VolumeRun } from "./run.ts";
 import { viewIn, volumeOf } from "./arguments.ts";
 import { printResult } from "../../../output/print_result.ts";
 
@@ -39,7 +39,7 @@ export async function finish(
   const shouldRun = holder !== undefined && isNeeded(view) && steps.length === 0;
   // Otherwise a move's last line would say that it still copies.
   if (shouldRun && undoCommand) session.say(`Starting the programs on ${holder.name}`);
-  const failure = shouldRun ? await awaitPrograms(run, app, holder.id) : undefined;
+  const failure = shouldRun ? await awaitPrograms(session, app, run.endAt, holder.id) : undefined;
   const place = `${app}/${volume} is on ${holderNames(view)}`;
   // The standby has usually caught up while the programs were starting.
   const standby = view.standby &&
@@ -87,7 +87,7 @@ async function finishCopies(run: VolumeRun, list: VolumeList, view: VolumeView):
 
 /** Says so if an operator has stopped a replicated program on all its members. */
 async function stopSteps(session: AppSession, app: string): Promise<string[]> {
-  const { placement } = await session.ask({ op: "show", app }, ROLLOUT_OUTAGE_MS);
+  const { placement } = await session.ask({ op: "show", app }, MASTER_OUTAGE_MS);
   return placement.filter(({ mode, members = [] }) =>
     mode === "copies" && members.some(({ state }) => state === "stopped") &&
     members.every(({ state }) => state === "stopped" || state === null)
@@ -136,7 +136,7 @@ async function manualSteps(
 }
 
 async function manualAppSteps(session: AppSession, app: string): Promise<string[]> {
-  const { isHeld, lacksFiles } = await session.ask({ op: "show", app }, ROLLOUT_OUTAGE_MS);
+  const { isHeld, lacksFiles } = await session.ask({ op: "show", app }, MASTER_OUTAGE_MS);
   if (isHeld) return [`${app} is stopped until muster resume`];
   return lacksFiles ? [`${app} is stopped until you deploy it again`] : [];
 }

@@ -12,17 +12,17 @@ import {
   string,
 } from "../../../../base/core/shapes/mod.ts";
 import { SURVEY_SCRIPT } from "../../../../hosting/postgres/mod.ts";
+import { POSTGRES_COMMAND_MS } from "../../../../hosting/procedures/mod.ts";
+import { RemoteScript } from "../../../../hosting/procedures/postgres/mod.ts";
 import {
   MOVE_BYTES_PER_MS,
   MOVE_DATABASE_MS,
   MOVE_RELATION_MS,
   MOVE_RESTART_MS,
-  POSTGRES_COMMAND_MS,
   SURVEY_BYTES,
   SURVEY_DATABASES,
 } from "../../../limits.ts";
 import type { AppSession } from "../../apps/mod.ts";
-import { RemoteScript } from "../database.ts";
 import { type Finding, FINDING_KINDS, isRefusal } from "./findings.ts";
 
 /** A running service from a PostgreSQL image. */

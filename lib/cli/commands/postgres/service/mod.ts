@@ -8,10 +8,10 @@
  * | reading the image's variables and command     | `image.ts`   |
  * | whether the hosts have the packages           | `hosts.ts`   |
  * | checking init scripts before a server exists  | `scripts.ts` |
- * | checking, deploying and setting up the server | `steps.ts`   |
+ * | checking and uploading the server             | `steps.ts`   |
  *
  * @module
  */
 export { type ImageSettings, readService } from "./image.ts";
 export { describeRefusal, type PostgresService, type ServiceRefusal } from "./model.ts";
-export { applyService, checkService, ensureServer, type ServiceCheck } from "./steps.ts";
+export { checkService, type ServiceCheck, type UploadedServer, uploadServer } from "./steps.ts";

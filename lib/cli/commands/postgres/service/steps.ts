@@ -1,23 +1,24 @@
-/** The steps by which a project's deploy provides a service's server. Each is safe to repeat. */
+/** Checks and uploads a service's server, which the master then sets up. */
 import { ClusterError, messageOf } from "../../../../base/core/mod.ts";
 import {
   type AppView,
   DATABASE_SOFTWARE_SERVICE,
   type HostSoftware,
 } from "../../../../hosting/apps/protocol/mod.ts";
-import { BACKUPS_SERVICE } from "../../../../hosting/backups/protocol/mod.ts";
+import { POSTGRES_MESSAGE } from "../../../../hosting/apps/config/mod.ts";
+import { type FileEntry, packTexts } from "../../../../hosting/apps/files/mod.ts";
+import type { Action } from "../../../../hosting/projects/protocol/mod.ts";
 import { applicationOf, LINK_KEY, type TemplateOptions } from "../../../../hosting/postgres/mod.ts";
+import { databaseIn, POSTGRES_COMMAND_MS } from "../../../../hosting/procedures/mod.ts";
+import { runAdmin } from "../../../../hosting/procedures/postgres/mod.ts";
 import type { ParsedArguments } from "../../../arguments/flags.ts";
 import type { CommandContext } from "../../../context.ts";
-import { HOST_SOFTWARE_MS, POSTGRES_COMMAND_MS } from "../../../limits.ts";
-import { backupStatus } from "../../../programs/database_servers.ts";
-import type { AppSession } from "../../apps/mod.ts";
+import { HOST_SOFTWARE_MS } from "../../../limits.ts";
+import { type AppSession, loadDeploySteps } from "../../apps/mod.ts";
 import { eligibleHosts } from "../cluster_fit.ts";
-import { databaseIn, findDatabase, runAdmin } from "../database.ts";
-import { awaitReady, deployTemplate, freePort } from "../deploy.ts";
-import { reportChange } from "../set.ts";
+import { freePort, prepareTemplate } from "../deploy.ts";
 import { chooseMajor, type Hosts, missingSoftware } from "./hosts.ts";
-import { describeRefusal, type PostgresService, type ServiceRefusal } from "./model.ts";
+import type { PostgresService, ServiceRefusal } from "./model.ts";
 import { refusedScripts } from "./scripts.ts";
 
 /** The outcome of {@linkcode checkService}. */
@@ -51,65 +52,45 @@ export async function checkService(
   return { refusals, major };
 }
 
-/** @internal Deploys a service's server unless it is live, and waits for its copies. */
-export async function ensureServer(
+/** What the steps that set up a server need. */
+export interface UploadedServer {
+  /** Absent if the server is live already. */
+  readonly request?: Action<"deploy">["request"];
+  /** Absent if no init script is to run. */
+  readonly scripts?: NonNullable<Action<"set-up">["scripts"]>;
+}
+
+/** @internal Uploads a server's release unless it is live, and the service's init scripts. */
+export async function uploadServer(
   session: AppSession,
   args: ParsedArguments,
   context: CommandContext,
   service: PostgresService,
-): Promise<void> {
+  { major, runsScripts }: { readonly major: number | undefined; readonly runsScripts: boolean },
+): Promise<UploadedServer> {
   const { apps } = await session.ask({ op: "list" });
-  if (!isDeployed(apps, service)) {
-    const { refusals, major } = await checkService(session, service);
-    if (refusals.length > 0) {
-      const reasons = refusals.map(describeRefusal).join("; ");
-      throw new ClusterError("BAD_REQUEST", `Cannot deploy ${service.server}: ${reasons}`);
-    }
-    const options = await optionsFor(session, apps, service);
-    await deployTemplate(session, args, context, { ...options, major });
-  }
-  await awaitReady(session, context, service.server);
-}
-
-/**
- * @internal Gives a ready server the service's settings, user and extensions.
- *
- * @param mode `initialize` for a service without data: it runs the init scripts, unless they have
- * once succeeded. `receive` before a move of data, which brings the databases. `update` once the
- * server has the data, which it then declares complete.
- */
-export async function applyService(
-  session: AppSession,
-  service: PostgresService,
-  mode: "initialize" | "receive" | "update",
-): Promise<void> {
-  const { server: app, user, password, database, encoding, locale, extensions, major } = service;
-  const run = (command: string, purpose: string, request: object): Promise<string> => {
-    const input = new TextEncoder().encode(JSON.stringify(request));
-    const words = ["service", command];
-    return runAdmin(session, { app, words, purpose, input, timeoutMs: undefined });
+  const isLive = isDeployed(apps, service);
+  const scripts = runsScripts ? service.scripts : [];
+  if (isLive && scripts.length === 0) return {};
+  const { upload, uploadRelease } = await loadDeploySteps();
+  const options = { ...await optionsFor(session, apps, service), major };
+  const local = await prepareTemplate(session, args, context, options);
+  const request = { application: { ...local.application }, approve: [] };
+  const plan = await session.ask({ op: "plan", ...request });
+  const uploadScripts = async (): Promise<NonNullable<UploadedServer["scripts"]>> => {
+    const encoded = scripts.map(({ name, bytes }) => ({ name, encoded: bytes.toBase64() }));
+    const packed = packTexts({ "scripts.json": JSON.stringify(encoded) });
+    const [, , , , hash] = packed.entries[0] as FileEntry;
+    return { files: packed.files, hash, source: await upload(session, context, plan, packed) };
   };
-  // The settings come first, since an extension may need its library preloaded.
-  const changed = await run("settings", `change the settings of ${app}`, service.settings);
-  if (changed !== "") reportChange(session, await findDatabase(session, app), changed.split("\n"));
-  const scripts = (mode === "initialize" ? service.scripts : [])
-    .map(({ name, bytes }) => ({ name, encoded: bytes.toBase64() }));
-  const wanted = { user, password, database, encoding, locale, extensions, major };
-  const outcome = JSON.parse(await run(mode, `set up ${app}`, { service: wanted, scripts }));
-  if (outcome.isJustComplete) await startBackup(session, app);
-}
-
-/** A server's first backup starts with the server, and so lacks the service's roles and data. */
-async function startBackup(session: AppSession, app: string): Promise<void> {
-  const timeoutMs = POSTGRES_COMMAND_MS;
-  const status = await backupStatus(session.client, timeoutMs);
-  if (status instanceof ClusterError || status.settings === null) return;
-  await BACKUPS_SERVICE.call(
-    { op: "run", task: crypto.randomUUID() },
-    (service, body) => session.client.askMaster(service, body, { timeoutMs }),
-  ).catch(() => {
-    session.warn([`No backup has the data of ${app} yet: run muster backups run`]);
-  });
+  const uploaded = scripts.length === 0 ? {} : { scripts: await uploadScripts() };
+  if (isLive) return uploaded;
+  session.warn(plan.warnings);
+  const release = { request, plan, packed: await local.pack(session.signal), prepared: undefined };
+  return {
+    ...uploaded,
+    request: await uploadRelease(session, context, local, release, POSTGRES_MESSAGE),
+  };
 }
 
 /** Throws if another application has the server's name. */

@@ -13,7 +13,6 @@
  * | a release's image, and what a pull needs        | `release_image.ts`    |
  * | requests to drain a member                      | `drains.ts`           |
  * | reading a project, and staging its secrets      | `projects.ts`         |
- * | a project's lock, order and pauses              | `project_commands.ts` |
  * | letting a server replace a program              | `redirects.ts`        |
  * | listing and deleting what outlasts an undeploy  | `purge.ts`            |
  * | what other applications use of that             | `references.ts`       |
@@ -22,5 +21,6 @@
  * @module
  */
 export { admitStaging } from "./projects.ts";
+export { RedirectRequests, unpausedHosts } from "./redirects.ts";
 export { OperatorRequest } from "./requests.ts";
 export type { Operator } from "./operator.ts";

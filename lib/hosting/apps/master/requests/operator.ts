@@ -8,6 +8,8 @@ export interface Operator {
   readonly isRestricted?: boolean;
   /** Whether the member that relayed the request may vote, and so is trusted to check rights. */
   readonly isViaVoter?: boolean;
+  /** Set for a step of its project's operation: the number of that. */
+  readonly operation?: number;
   /** Aborts when the client stops waiting for the reply. */
   readonly signal: AbortSignal;
 }

@@ -16,7 +16,6 @@ import { named, pathOf } from "../../volumes/mod.ts";
 import { checkProject, ownerOf } from "../checks/mod.ts";
 import type { Driver, MasterDependencies } from "../driver.ts";
 import type { Host } from "../members/mod.ts";
-import { checkProjectLock } from "../project_lock.ts";
 import { checkIdle, newRecord } from "../starts.ts";
 import { rolloutView } from "../status/mod.ts";
 import { countsTowardLimit } from "./release_checks.ts";
@@ -108,13 +107,16 @@ function projectApp(record: AppRecord): ProjectApp {
  * another project from taking the name meanwhile.
  */
 export function admitStaging<Result>(
-  { secrets, state }: MasterDependencies,
+  { secrets, projects }: MasterDependencies,
   driver: Driver,
-  { app, project, isDryRun, isRestricted, lock }: Staging,
+  { app, project, isDryRun, isRestricted }: Staging,
   stage: (isNeeded: (name: string) => boolean) => Promise<Result>,
 ): Promise<Result> {
   return driver.inTurn(async (apps) => {
-    if (lock) await checkProjectLock({ state }, lock);
+    // Its rollouts have yet to take the values that were staged for it.
+    if (!isDryRun && projects().isOperating(project)) {
+      throw new ClusterError("ROLLOUT_CONFLICT", `${project} has an operation in progress`);
+    }
     await secrets?.refresh();
     const record = apps.get(app) ?? newRecord(app);
     checkProject(ownerOf(record, secrets), { name: app, project });

@@ -2,59 +2,81 @@
 import { ClusterError } from "../../../../base/core/mod.ts";
 import { heldError } from "../../../../cluster/state/mod.ts";
 import { privatePortsOf, publishedPortsOf } from "../../config/mod.ts";
-import type { AppRequest, Author, RedirectPlan } from "../../protocol/mod.ts";
-import { type AppRecord, hasVolumes, isDeployed, releaseOf, rolloutOf } from "../../records.ts";
+import type { AppRequest, Author, Redirection, RedirectPlan } from "../../protocol/mod.ts";
+import {
+  type AppRecord,
+  hasVolumes,
+  isAdmitted,
+  isDeployed,
+  releaseOf,
+  rolloutOf,
+} from "../../records.ts";
 import { appOfProgram, redirectOf } from "../../redirects.ts";
 import { undeployedAtOnce } from "../../rollout/mod.ts";
 import { checkProject, ownerOf } from "../checks/mod.ts";
 import type { Driver, MasterDependencies } from "../driver.ts";
-import { checkProjectLock } from "../project_lock.ts";
+import type { Host } from "../members/mod.ts";
 import { checkNotPaused, newRecord, started } from "../starts.ts";
 import { checkQuiet } from "../volumes/mod.ts";
 import { findDeployed, type Records } from "./find_app.ts";
-import { unpausedHosts } from "./project_commands.ts";
-
-type Request = AppRequest<"redirect">;
 
 /** Serves one request about a redirect. */
 export class RedirectRequests {
   readonly #dependencies: MasterDependencies;
   readonly #driver: Driver;
 
+  /** Works with the master's records. */
   constructor(dependencies: MasterDependencies, driver: Driver) {
     this.#dependencies = dependencies;
     this.#driver = driver;
   }
 
-  /** Commits a redirect. The driver's lock keeps rollouts and the end of a pause from racing it. */
-  async redirect(request: Request, by: Author, signal: AbortSignal): Promise<RedirectPlan> {
+  /** Throws what speaks against a redirect. It changes nothing, and needs no server yet. */
+  async plan(request: Redirection, signal: AbortSignal): Promise<RedirectPlan> {
     // A new master learns from the members' reports that they are still paused.
     await this.#driver.awaitReports(signal);
-    return await this.#driver.inTurn(async (apps) => {
-      const { project, program, server, isDryRun } = request;
-      const old = apps.get(appOfProgram(program)) ?? newRecord(appOfProgram(program));
-      const clients = clientsOf(request, apps);
-      const plan = { clients: clients.map(({ name }) => name) };
-      if (redirectOf(old)?.target.startsWith(`${server}/`)) return { ...plan, isDone: true };
-      this.#checkPossible(request, old, clients);
-      if (isDryRun) {
-        const stamp = this.#confirmedStamp(request, old, clients);
-        return { ...plan, isDone: false, ...stamp && { stamp } };
-      }
+    const { old, clients, isDone } = this.#check(request, await this.#driver.read());
+    const stamp = isDone ? undefined : this.#confirmedStamp(request, old, clients);
+    return { clients: clients.map(({ name }) => name), isDone, ...stamp && { stamp } };
+  }
 
+  /**
+   * Commits a redirect. The driver's turn keeps rollouts and the end of a pause from racing it.
+   *
+   * @param stamp if the program runs, that of a plan from before its data was copied.
+   */
+  commit(
+    request: Redirection,
+    stamp: string | undefined,
+    by: Author,
+    signal: AbortSignal,
+  ): Promise<void> {
+    return this.#driver.inTurn(async (apps) => {
+      const { project, program, server } = request;
+      const { old, clients, isDone } = this.#check(request, apps);
+      if (isDone) return;
+      signal.throwIfAborted();
       const target = targetIn(findDeployed(apps, server), request);
-      if (isDeployed(old)) await this.#checkUnchanged(request, stampOf(old, clients));
+      if (isDeployed(old) && stamp !== stampOf(old, clients)) {
+        throw refusal(request, "it may have changed since its data was copied. Deploy again");
+      }
       const since = Math.floor(this.#dependencies.node.ports.clock.wallTime());
       const redirect = { program, target, since, lastRelease: old.lastRelease };
       const undeployed = this.#undeployed(old, by, since);
-      await this.#driver.write(old, {
-        ...undeployed,
-        project,
-        redirect,
-        pause: null,
-      });
-      return { ...plan, isDone: true };
+      await this.#driver.write(old, { ...undeployed, project, redirect, pause: null });
     });
+  }
+
+  #check(
+    request: Redirection,
+    apps: Records,
+  ): { old: AppRecord; clients: AppRecord[]; isDone: boolean } {
+    const name = appOfProgram(request.program);
+    const old = apps.get(name) ?? newRecord(name);
+    const clients = clientsOf(request, apps);
+    const isDone = redirectOf(old)?.target.startsWith(`${request.server}/`) === true;
+    if (!isDone) this.#checkPossible(request, old, clients);
+    return { old, clients, isDone };
   }
 
   /** Ends the redirect to a server, and returns the application that may run again. */
@@ -75,7 +97,7 @@ export class RedirectRequests {
   }
 
   /** The checks that need neither the server nor a pause, and so precede both. */
-  #checkPossible(request: Request, old: AppRecord, clients: readonly AppRecord[]): void {
+  #checkPossible(request: Redirection, old: AppRecord, clients: readonly AppRecord[]): void {
     const { secrets, hold } = this.#dependencies;
     checkProject(ownerOf(old, secrets), { name: old.name, project: request.project });
     if (hold.holds(`app:${old.name}`)) throw heldError("No database is replaced");
@@ -93,7 +115,7 @@ export class RedirectRequests {
    * Those last for as long as the stamp stays the same, even on a member that is cut off later.
    */
   #confirmedStamp(
-    request: Request,
+    request: Redirection,
     old: AppRecord,
     clients: readonly AppRecord[],
   ): string | undefined {
@@ -112,15 +134,6 @@ export class RedirectRequests {
     return isPaused(old) && clients.every(isStopped) ? stampOf(old, clients) : undefined;
   }
 
-  /** Throws unless the old data is as it was copied, and no later command has begun a copy. */
-  async #checkUnchanged(request: Request, stamp: string): Promise<void> {
-    const { lock, project } = request;
-    if (lock?.project !== project || stamp !== request.stamp) {
-      throw refusal(request, "it may have changed since its data was copied. Deploy again");
-    }
-    await checkProjectLock(this.#dependencies, lock);
-  }
-
   /** A rollout could fail or be canceled, and would then bring the old program back. */
   #undeployed(old: AppRecord, by: Author, startedAt: number): AppRecord {
     const id = this.#dependencies.node.ports.ids.next();
@@ -128,8 +141,19 @@ export class RedirectRequests {
   }
 }
 
+/** The members that have not confirmed an application's pause, and so may be running it. */
+export function unpausedHosts(record: AppRecord, { roster }: Driver): Host[] {
+  if (record.live === null) return [];
+  return roster.hosts().filter((host) =>
+    isAdmitted(record, host) &&
+    !host.reports.some(({ app, pause }) =>
+      app === record.name && record.pause && pause === record.pause.id
+    )
+  );
+}
+
 /** The applications with a name for the program in any release, since a member may be behind. */
-function clientsOf({ project, program }: Request, apps: Records): AppRecord[] {
+function clientsOf({ project, program }: Redirection, apps: Records): AppRecord[] {
   return [...apps.values()].filter((record) =>
     record.name !== appOfProgram(program) &&
     [...record.releases, rolloutOf(record)?.pending ?? []].flat().some(({ application }) =>
@@ -147,7 +171,7 @@ function stampOf(old: AppRecord, clients: readonly AppRecord[]): string {
 }
 
 /** The server's program that gets the connections, as `APP/PROGRAM`. */
-function targetIn(server: AppRecord, request: Request): string {
+function targetIn(server: AppRecord, request: Redirection): string {
   const application = releaseOf(server, server.live)?.application;
   const [port, ...others] = application === undefined ? [] : privatePortsOf(application);
   if (port !== undefined && others.length === 0 && server.project === request.project) {
@@ -157,7 +181,7 @@ function targetIn(server: AppRecord, request: Request): string {
 }
 
 /** Refuses to leave the old volume behind unread, or to overwrite what a server has served. */
-function checkLosesNoData(request: Request, old: AppRecord): void {
+function checkLosesNoData(request: Redirection, old: AppRecord): void {
   const { name, redirect } = old;
   if (redirectOf(old)) throw refusal(request, `${redirect?.target} has replaced it already`);
   // The old program has not run since the redirect ended, so the server's data is the latest.
@@ -180,7 +204,7 @@ function checkLosesNoData(request: Request, old: AppRecord): void {
 }
 
 /** Refuses writers that a pause of the program's clients would not stop. */
-function checkOnlyNamesReach(request: Request, old: AppRecord): void {
+function checkOnlyNamesReach(request: Redirection, old: AppRecord): void {
   const application = releaseOf(old, old.live)?.application;
   if (application === undefined) return;
   const programs = Object.keys(application.programs).map((name) => `${old.name}/${name}`);
@@ -197,6 +221,6 @@ function checkOnlyNamesReach(request: Request, old: AppRecord): void {
   throw refusal(request, reason);
 }
 
-function refusal({ program, server }: Request, reason: string): ClusterError {
+function refusal({ program, server }: Redirection, reason: string): ClusterError {
   return new ClusterError("BAD_REQUEST", `Cannot replace ${program} with ${server}: ${reason}`);
 }

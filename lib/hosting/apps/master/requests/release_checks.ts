@@ -66,6 +66,7 @@ import {
   withApproved,
 } from "../starts.ts";
 import { VolumeRequests } from "../volumes/mod.ts";
+import type { Operator } from "./operator.ts";
 import { CERTIFICATE_OBSTACLES } from "../../../certificates/mod.ts";
 
 type Records = ReadonlyMap<string, AppRecord>;
@@ -117,12 +118,13 @@ export class ReleaseChecks {
   readonly #dependencies: MasterDependencies;
   readonly #driver: Driver;
   readonly #isRestricted: boolean;
+  readonly #isOperation: boolean;
 
-  /** `isRestricted` says that the operator's token has the right `deploy`, but not `admin`. */
-  constructor(dependencies: MasterDependencies, driver: Driver, isRestricted: boolean) {
+  constructor(dependencies: MasterDependencies, driver: Driver, operator: Operator) {
     this.#dependencies = dependencies;
     this.#driver = driver;
-    this.#isRestricted = isRestricted;
+    this.#isRestricted = operator.isRestricted === true;
+    this.#isOperation = operator.operation !== undefined;
   }
 
   /**
@@ -228,7 +230,8 @@ export class ReleaseChecks {
     if (this.#dependencies.hold.holds(`app:${record.name}`)) {
       throw heldError("No release is rolled out", isDeployed(record) ? record.name : undefined);
     }
-    checkNotPaused(record);
+    // An operation's rollout ends the pause that it has begun.
+    if (!this.#isOperation || record.pause?.restore) checkNotPaused(record);
     checkIdle(record);
   }
 

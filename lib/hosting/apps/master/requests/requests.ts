@@ -1,4 +1,5 @@
 import { ClusterError } from "../../../../base/core/mod.ts";
+import { PROJECTS_NEED_COMMAND } from "../../../../base/previous_release/mod.ts";
 import { copiedVolume } from "../../copies/mod.ts";
 import {
   type AppReply,
@@ -24,7 +25,6 @@ import { lostSecretNotes } from "../secret_versions.ts";
 import { checkIdle, newRecord } from "../starts.ts";
 import { appView, heldView, listedView, pausedView, variablesView } from "../status/mod.ts";
 import { convertNext, VolumeRequests, VolumeRestores } from "../volumes/mod.ts";
-import { ProjectCommands } from "./project_commands.ts";
 import { projectView } from "./projects.ts";
 import type { Operator } from "./operator.ts";
 import { findDeployed, type Records } from "./find_app.ts";
@@ -38,16 +38,14 @@ export class OperatorRequest {
   readonly #operator: Operator;
   readonly #checks: ReleaseChecks;
   readonly #rollouts: RolloutRequests;
-  readonly #projects: ProjectCommands;
 
   /** Prepares the checks for a request of `operator`. */
   constructor(dependencies: MasterDependencies, driver: Driver, operator: Operator) {
     this.#dependencies = dependencies;
     this.#driver = driver;
     this.#operator = operator;
-    this.#checks = new ReleaseChecks(dependencies, driver, operator.isRestricted === true);
+    this.#checks = new ReleaseChecks(dependencies, driver, operator);
     this.#rollouts = new RolloutRequests(dependencies, driver, operator, this.#checks);
-    this.#projects = new ProjectCommands(dependencies, driver);
   }
 
   /** Serves a request, and starts over if a concurrent write changes an application's record. */
@@ -69,7 +67,7 @@ export class OperatorRequest {
 
   async #serve(request: AppRequest, apps: Records): Promise<AppReply> {
     const { roster } = this.#driver;
-    const { hold } = this.#dependencies;
+    const { hold, projects } = this.#dependencies;
     const assessment = this.#driver.assess();
     const view = (
       record: AppRecord,
@@ -95,7 +93,8 @@ export class OperatorRequest {
         ],
       );
       if (hold.holds(`app:${record.name}`)) return heldView(shown);
-      return record.pause && !record.pause.keepsPrograms ? pausedView(shown, record.pause) : shown;
+      if (!record.pause || record.pause.keepsPrograms) return shown;
+      return pausedView(shown, record.pause, projects().isProgressing(record.project ?? ""));
     };
     const volumes = this.#volumes(apps);
     const volumesOf = async (app: string) => this.#volumes(await this.#driver.read()).list({ app });
@@ -165,36 +164,20 @@ export class OperatorRequest {
         };
       }
       case "project": {
-        const { secrets, version } = this.#dependencies;
-        const view = {
-          ...await projectView(
-            request.project,
-            apps,
-            secrets,
-            roster.hosts(),
-            capacityOf(this.#dependencies).apps,
-          ),
-          clusterVersion: (await version.read()).current,
-        };
+        const { secrets } = this.#dependencies;
+        const { apps: most } = capacityOf(this.#dependencies);
+        const view = await projectView(request.project, apps, secrets, roster.hosts(), most);
         // The member that relayed the request filters by its rights. Only a voting one is trusted
         // to.
         return withFilesOf(view, () => this.#operator.isViaVoter === true);
       }
       case "lock-project":
-        return await this.#projects.lock(request, apps, this.#operator);
-      case "set-needs":
-        return await this.#projects.setNeeds(request);
+        throw new ClusterError("NOT_SUPPORTED", PROJECTS_NEED_COMMAND);
       case "plan-undo":
         return await this.#rollouts.planUndo(request, apps);
-      case "pause":
-        return await this.#projects.pause(request, this.#operator.signal);
-      case "redirect": {
-        const { principal, signal } = this.#operator;
-        return await new RedirectRequests(this.#dependencies, this.#driver).redirect(request, {
-          principal,
-          user: null,
-        }, signal);
-      }
+      case "plan-redirect":
+        return await new RedirectRequests(this.#dependencies, this.#driver)
+          .plan(request, this.#operator.signal);
       case "end-redirect":
         return await new RedirectRequests(this.#dependencies, this.#driver).end(request);
       case "resume": {

@@ -4,7 +4,6 @@ import {
   type AppReply,
   type AppRequest,
   imageFieldsOf,
-  type ProjectLock,
   type RolloutView,
 } from "../../protocol/mod.ts";
 import { type AppRecord, inProjectOf, type Rollout, rolloutOf } from "../../records.ts";
@@ -14,7 +13,6 @@ import type { Driver, MasterDependencies } from "../driver.ts";
 import { countsTowardLimit, type Proposal, type ReleaseChecks } from "./release_checks.ts";
 import { checkLatestRollout } from "./purge.ts";
 import { withFormerAddresses } from "./references.ts";
-import { checkProjectLock } from "../project_lock.ts";
 import { secretsToUndo } from "../secret_versions.ts";
 import { checkIdle, rollbackTarget, type Start, started } from "../starts.ts";
 import { rolloutView } from "../status/mod.ts";
@@ -63,7 +61,7 @@ export class RolloutRequests {
       deployedAt,
       wasLive: false,
     };
-    return await this.#switch(apps, proposal, { ...origin, source, pending }, request.lock);
+    return await this.#switch(apps, proposal, { ...origin, source, pending });
   }
 
   /** Starts the rollout of an earlier release. */
@@ -73,7 +71,7 @@ export class RolloutRequests {
     const repeated = this.#repeated(before, request);
     if (repeated !== undefined) return repeated;
     const proposal = await this.#proposeRollback(before, request);
-    return await this.#switch(apps, proposal, this.#origin(request), request.lock);
+    return await this.#switch(apps, proposal, this.#origin(request));
   }
 
   /** Checks a rollback with `undo`, and changes nothing. */
@@ -110,7 +108,7 @@ export class RolloutRequests {
     checkIdle(record);
     if (request.after !== undefined) checkLatestRollout(record, request.after);
     const start = { ...this.#origin(request), kind: "undeploy", to: null } as const;
-    return await this.#start(record, request.lock, (current) => {
+    return await this.#start(record, (current) => {
       checkPorts(record.name, undefined, current);
       return started(withFormerAddresses(record), start, this.#driver.roster.hosts());
     });
@@ -165,7 +163,6 @@ export class RolloutRequests {
     apps: Records,
     proposal: Proposal,
     origin: Omit<Start, "kind" | "to">,
-    lock: ProjectLock | undefined,
   ): Promise<RolloutView> {
     const { kind, before, number, application } = proposal;
     const { record, secrets, adopted, volumes } = await this.#checks.plan(apps, proposal);
@@ -180,7 +177,7 @@ export class RolloutRequests {
     const pending = origin.pending &&
       { ...origin.pending, ...this.#checks.sharedDirectory(proposal, secrets.versions) };
     const start: Start = { ...origin, kind, to, pending, adopted, migrateOn: volumes?.migrateOn };
-    return await this.#start(before, lock, async (current) => {
+    return await this.#start(before, async (current) => {
       // A project's deploy can delete unused versions of secrets without changing the record.
       if (this.#dependencies.secrets?.has(before.name, to.secrets) === false) {
         throw new ClusterError("COMPARE_FAILED", `The secrets of ${before.name} have changed`);
@@ -238,14 +235,13 @@ export class RolloutRequests {
    */
   async #start(
     before: AppRecord,
-    lock: ProjectLock | undefined,
     decide: (apps: Records) => AppRecord | Promise<AppRecord>,
   ): Promise<RolloutView> {
     const after = await this.#driver.inTurn(async (apps) => {
       if ((apps.get(before.name)?.version ?? 0) !== before.version) {
         throw new ClusterError("COMPARE_FAILED", `${before.name} has changed meanwhile`);
       }
-      const deploy = lock && await checkProjectLock(this.#dependencies, lock);
+      const { operation: deploy } = this.#operator;
       // `decide` gets a snapshot. The table's own map changes with later writes, so a
       // compare-and-swap against its records would not detect them.
       const decided = await decide(new Map(apps));

@@ -183,9 +183,13 @@ export function heldView(view: AppView): AppView {
 }
 
 /** Describes an application that a command has paused. */
-export function pausedView(view: AppView, pause: Pause): AppView {
+export function pausedView(view: AppView, pause: Pause, isProgressing: boolean): AppView {
   const message = `It is ${pauseNote(view.project ?? "", pause)}`;
-  return { ...idleView(view, "paused", message), isPaused: true };
+  return {
+    ...idleView(view, "paused", message),
+    isPaused: true,
+    ...pause.restore && !isProgressing && { isRestoreStuck: true },
+  };
 }
 
 /** One note takes the place of all that is wrong only because the application may not run. */

@@ -90,17 +90,11 @@ export class VolumeRestores {
    * Stops the programs, and makes a copy that `node` has fetched the volume.
    *
    * @param id the volume's id in the backup, in case it has been deleted since.
-   * @param pause the id of the pause of a project's restore. It must not have ended.
    * @returns warnings.
    */
   async replace(
     place: VolumePlace,
-    { node, copy, id, pause }: {
-      node: string;
-      copy: string;
-      id: string;
-      pause?: number | undefined;
-    },
+    { node, copy, id }: { node: string; copy: string; id: string },
     signal: AbortSignal,
   ): Promise<string[]> {
     const { clock } = this.#dependencies.node.ports;
@@ -108,12 +102,6 @@ export class VolumeRestores {
     const { planned, epoch } = await retry(clock, async () => {
       const planned = await this.plan(place, node);
       signal.throwIfAborted();
-      // The download outlasts an interrupted command, and the project may be serving again by now.
-      if (pause !== undefined && planned.record.pause?.id !== pause) {
-        throw badRequest(
-          `${place.app}/${place.name} is unchanged: its project's restore has ended`,
-        );
-      }
       return { planned, epoch: await this.#start(place, planned, copy, id) };
     }, {
       pauseMs: DEPLOY_RETRY_MS,

@@ -1,5 +1,5 @@
 /** The order in which a project's applications stop: clients first, so that they can finish. */
-import type { AppView } from "../../../hosting/apps/protocol/mod.ts";
+import type { AppView } from "./views.ts";
 
 /** What the order depends on. */
 export type OrderedApp =

@@ -1,14 +1,15 @@
 /** A server replaces a project's database, on a simulated cluster whose clients write all along. */
-import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
-import { ClusterError, OUTCOME_UNKNOWN } from "../../../../../lib/base/core/mod.ts";
-import { pauseApps, unpauseApp } from "../../../../../lib/cli/commands/apps/mod.ts";
-import { Agent } from "../../../../../lib/hosting/apps/agent/agent.ts";
-import { DESK, type MachineProgram } from "../../../../cli/simulated_machines.ts";
-import { assertRun, inject } from "../../deploy_world.ts";
-import { RedirectWorld } from "./redirect_world.ts";
+import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
+import { endPause, pauseApps } from "../../../lib/hosting/projects/master/pauses.ts";
+import { Backups } from "../../../lib/hosting/backups/mod.ts";
+import { Agent } from "../../../lib/hosting/apps/agent/agent.ts";
+import { DESK } from "../../cli/simulated_machines.ts";
+import { assertRun, inject } from "../apps/deploy_world.ts";
+import { MOVE, move, MoveWorld } from "./move_world.ts";
+import { inOrder, type Plan } from "./project_world.ts";
 
 Deno.test("a move keeps every row, and only an admin's two commands lead back", async () => {
-  using world = await RedirectWorld.start();
+  using world = await MoveWorld.start();
   await world.deployAll();
   await world.writesTo("old");
   assertRun(await world.move("redirect"), 1, "may have changed since its data was copied");
@@ -45,7 +46,7 @@ Deno.test("a move keeps every row, and only an admin's two commands lead back", 
 });
 
 Deno.test("a new project gets the redirect without a move, until a purge", async () => {
-  using world = await RedirectWorld.start();
+  using world = await MoveWorld.start();
   assertRun(await world.move("redirect"), 1, 'No application "pg-shop-db"');
   await world.deployAll(["pg-shop-db"]);
   assertRun(await world.move("redirect"), 0);
@@ -67,64 +68,88 @@ Deno.test("a new project gets the redirect without a move, until a purge", async
   assertRun(await world.move(), 1, "cannot be stopped on node2");
 });
 
-/** The moments of a move, each as a way to call `fail` then. */
-const STEPS: Record<string, (world: RedirectWorld, move: MachineProgram) => Promise<unknown>> = {
-  pause: (_, move) => move.line(/Pausing/),
-  stop: (world, move) => move.line(/Pausing/).then(() => after(world, 300)),
-  copy: (world) => copyStage(world, "begun"),
-  commit: (world) => copyStage(world, "ended"),
-  start: (_, move) => move.line(/now serves/),
-};
-
-function after(world: RedirectWorld, delayMs: number): Promise<void> {
-  return new Promise((done) => world.process(1).clock.setTimer(delayMs, done));
-}
-
-function copyStage(world: RedirectWorld, wanted: string): Promise<void> {
+function copyStage(world: MoveWorld, wanted: string): Promise<void> {
   return new Promise((done) => world.onCopy = (stage) => stage === wanted && done());
 }
 
-for (const victim of ["command", "master", "both"] as const) {
-  Deno.test(`one database has every row after a kill at each step: ${victim}`, async () => {
-    for (const [step, reached] of Object.entries(STEPS)) {
-      using world = await RedirectWorld.start();
-      await world.deployAll();
-      const master = await world.master();
-      const move = world.startMove();
-      await world.machines.until(
-        reached(world, move).then(() => {
-          if (victim !== "master") move.process.kill();
-          if (victim !== "command") world.process(master).kill();
-        }),
-      );
-      if (victim !== "command") {
-        await world.machines.pass(10_000);
-        await world.boot(master);
-      }
-      if (victim === "master") await world.machines.until(move.done);
-      await world.machines.pass(20_000);
-      const isRedirected = await world.isRedirected();
-      await world.writesTo(isRedirected ? "server" : "old");
-      if (victim !== "master" && step !== "commit") assertEquals(isRedirected, step === "start");
-      assertRun(await world.move(), 0);
-      await world.writesTo("server");
-    }
-  });
-}
+Deno.test("a move ends by itself after a kill of the command and the master at each step", async () => {
+  for (let version = 0;; version++) {
+    using world = await MoveWorld.start();
+    await world.deployAll();
+    const master = await world.killAt(version, move);
+    if (master === undefined) return assert(version > 6);
+    await world.machines.pass(version % 2 === 0 ? 10_000 : 40_000);
+    await world.boot(master);
+    assertEquals(await world.ended(), "done done");
+    await world.writesTo("server");
+  }
+});
 
-Deno.test("a command that stalls until its pause has lapsed cannot commit", async () => {
-  using world = await RedirectWorld.start();
+Deno.test("the clients return to the old database if the master is lost for good", async () => {
+  using world = await MoveWorld.start();
   await world.deployAll();
-  const move = world.startMove();
-  await world.machines.until(copyStage(world, "begun").then(() => move.process.pause()));
-  await world.writesTo("old");
-  move.process.resume();
-  assertEquals((await world.machines.until(move.done)).code === 0, false);
+  const command = world.startOperation(move);
+  await world.machines.until(copyStage(world, "begun"));
+  command.process.kill();
+  world.process(1).kill();
+  await world.machines.pass(30_000);
+  await world.writesTo("old", [2, 3]);
+  assertEquals(await world.ended(), "failed pending");
+  await world.writesTo("old", [2, 3]);
+});
+
+Deno.test("a master that stalls during the copy commits nothing", async () => {
+  using world = await MoveWorld.start();
+  await world.deployAll();
+  world.startOperation(move);
+  await world.machines.until(copyStage(world, "begun").then(() => world.process(1).pause()));
+  await world.machines.pass(30_000);
+  await world.writesTo("old", [2, 3]);
+  world.process(1).resume();
+  assertEquals(await world.ended(), "done done");
+  await world.writesTo("server");
+});
+
+Deno.test("a canceled move returns the clients to the old database at once", async () => {
+  using world = await MoveWorld.start();
+  await world.deployAll();
+  world.startOperation(move);
+  await world.machines.until(copyStage(world, "begun"));
+  assertRun(
+    await world.run("deploy", "--project", "shop", "--cancel"),
+    0,
+    "the deploy is canceled",
+  );
   await world.writesTo("old");
 });
 
+Deno.test("a client with a new release starts once after a move", async () => {
+  const moveAndDeploy: Plan = async (upload) => (
+    { kind: "deploy", steps: inOrder(MOVE, ["shop-web", await upload("shop-web")]) }
+  );
+  using world = await MoveWorld.start();
+  await world.deployAll();
+  world.writeFile("shop-web", "new", { migrate: ["migrate"] });
+  world.writerStarts.length = 0;
+  assertRun(await world.operate(moveAndDeploy), 0, "shop-web: Release 2 is live");
+  await world.writesTo("server");
+  assertEquals(world.writerStarts, ["new", "new", "new"]);
+});
+
+Deno.test("a client whose new release fails after a move returns to its old one", async () => {
+  using world = await MoveWorld.start();
+  await world.deployAll();
+  const failing = { version: "new", fails: { app: [1, 2, 3] } };
+  world.writeApp("shop-web", failing);
+  const run = await world.operate(async (upload) => (
+    { kind: "deploy", steps: inOrder(MOVE, ["shop-web", await upload("shop-web")]) }
+  ));
+  assertRun(run, 1, "app of new broke");
+  await world.writesTo("server");
+});
+
 Deno.test("a member that is cut off during the switch stays paused, even after a reboot", async () => {
-  using world = await RedirectWorld.start();
+  using world = await MoveWorld.start();
   await world.deployAll();
   await world.succeed("stop", "shop-web/app", "--node", "node2");
   const { cuts } = world.machines.world;
@@ -142,18 +167,15 @@ Deno.test("a member that is cut off during the switch stays paused, even after a
 });
 
 Deno.test("a failed copy, or a pause with a gap, leaves the clients on the old database", async () => {
-  using world = await RedirectWorld.start();
+  using world = await MoveWorld.start();
   await world.deployAll();
   world.onCopy = () => Promise.reject(new Error("The tables differ"));
   assertRun(await world.move(), 1, "The tables differ");
+  assertRun(await world.run("start", "--project", "shop"), 0, "The last deploy failed at");
   await world.writesTo("old");
-  world.onCopy = () => Promise.reject(new ClusterError("UNAVAILABLE", "Gone", OUTCOME_UNKNOWN));
-  const { out, err } = await world.move();
-  assertMatch(out, /If this is interrupted, shop-db keeps serving/);
-  assertEquals(err.trim(), "muster: The copy was interrupted, and shop-db keeps serving: Gone");
   world.onCopy = async (stage, session) => {
     if (stage === "ended") await pauseApps(session, ["shop-web"]);
-    else await unpauseApp(session, "shop-web");
+    else await endPause((await session.dependencies.apps.onMaster()).driver, "shop", "shop-web");
   };
   assertRun(await world.move(), 1, "may have changed since its data was copied");
   await world.writesTo("old");
@@ -167,27 +189,26 @@ Deno.test("a move waits for the old database's commands, and refuses new ones", 
       agents.push(this);
       start.call(this, saved);
     });
-  using world = await RedirectWorld.start();
+  using world = await MoveWorld.start();
   await world.deployAll();
   const exec = () => agents[2]!.command("shop-db", {}, new AbortController().signal);
   const session = await world.machines.until(exec());
-  const move = world.startMove();
+  const command = world.startOperation(move);
   await world.machines.pass(20_000);
   // The site stays up meanwhile.
   await world.writesTo("old");
-  const copied = copyStage(world, "ended").then(() => move.process.pause());
+  const copied = copyStage(world, "begun");
   session[Symbol.dispose]();
   await world.machines.until(copied);
   await world.runs("2:pg-shop-db 3:shop-db");
   await assertRejects(exec, Error, "it is paused");
   assertThrows(() => agents[0]!.relaysOf("shop-db", false), Error, "it is paused");
-  move.process.resume();
-  assertRun(await world.machines.until(move.done), 0);
+  assertRun(await world.machines.until(command.done), 0);
   await world.writesTo("server");
 });
 
 Deno.test("a project's token can neither set nor end a redirect, and keeps its logs", async () => {
-  using world = await RedirectWorld.start();
+  using world = await MoveWorld.start();
   await world.deployAll();
   await world.succeed("role", "ci", "deploy:shop-*");
   const token = ["--token", (await world.succeed("token", "create", "--role", "ci")).trim()];
@@ -200,7 +221,7 @@ Deno.test("a project's token can neither set nor end a redirect, and keeps its l
 });
 
 Deno.test("a restored cluster keeps the redirect", async () => {
-  using world = await RedirectWorld.start();
+  using world = await MoveWorld.start();
   await world.deployAll();
   assertRun(await world.move(), 0);
   await world.succeed("backup", "/backup");
@@ -213,13 +234,20 @@ Deno.test("a restored cluster keeps the redirect", async () => {
 });
 
 Deno.test("a move does not end the pause of an interrupted restore", async () => {
-  using world = await RedirectWorld.start();
+  using world = await MoveWorld.start();
   await world.deployAll();
-  const ask = async (request: object) =>
-    JSON.parse(await world.succeed("call", "node1", "muster.apps", JSON.stringify(request)));
-  const { held: { lease } } = await ask({ op: "lock-project", project: "shop" });
-  const restore = { backup: "abc-1", done: [] };
-  await ask({ op: "pause", app: "shop-web", lock: { project: "shop", lease }, restore });
+  using _backups = inject(Backups.prototype, "perform", () => async (_, __, { beforeReplace }) => {
+    await beforeReplace?.();
+    throw new Error("The disk is full");
+  });
+  const restore = { backup: "abc-1", backedUpAt: 1, apps: ["shop-web"] };
+  const steps = inOrder(["shop-web", { type: "restore-volume", name: "data", member: "node1" }]);
+  assertRun(
+    await world.operate(() => ({ kind: "restore", restore, steps })),
+    1,
+    "The disk is full",
+  );
+  await world.run("volume", "restore", "--project", "shop", "--backup", "abc-2", "--yes");
   assertRun(await world.move(), 1, "paused until the restore");
-  assertEquals((await ask({ op: "show", app: "shop-web" })).isPaused, true);
+  assertEquals(JSON.parse(await world.succeed("releases", "shop-web", "--json")).isPaused, true);
 });

@@ -1,35 +1,15 @@
-/**
- * Waits for an application's programs to run again after `muster volume move`, `restore` or
- * `adopt`, or a command on its project.
- */
-import type { AppView } from "../../../../hosting/apps/protocol/mod.ts";
+/** Waits for an application's programs to run again, as after a move, a restore or a start. */
+import { ClusterError, type Millis, type NodeId, sleep } from "../../base/core/mod.ts";
+import type { MemberProgram } from "../../messaging/client/surveys/mod.ts";
+import type { AppView } from "../apps/protocol/mod.ts";
 import {
-  clusterPrograms,
-  type MemberProgram,
-  type SurveyAccess,
-} from "../../../../messaging/client/surveys/mod.ts";
-import { ClusterError, type Millis, type NodeId, sleep } from "../../../../base/core/mod.ts";
-import { withClient } from "../../../access/with_client.ts";
-import type { ParsedArguments } from "../../../arguments/flags.ts";
-import type { CommandContext } from "../../../context.ts";
-import type { AppSession } from "../app_session.ts";
-import {
-  APP_REQUEST_MS,
-  MOVE_CHECK_MS,
+  LOOK_MS,
+  MASTER_OUTAGE_MS,
   NO_PRIMARY_MS,
-  ROLLOUT_OUTAGE_MS,
   START_STALL_MS,
   STAYED_UP_MS,
-} from "../limits.ts";
-
-/** A `muster volume` command that is running. */
-export interface VolumeRun {
-  readonly session: AppSession;
-  readonly args: ParsedArguments;
-  readonly context: CommandContext;
-  /** When `--timeout` expires. */
-  readonly endAt: Millis;
-}
+} from "./limits.ts";
+import type { Session } from "./session.ts";
 
 /** Why an application does not run yet. */
 interface Obstacle {
@@ -39,9 +19,8 @@ interface Obstacle {
 }
 
 /** Waits until each program that is not stopped has stayed up on some member, or throws. */
-export async function awaitReady(run: Omit<VolumeRun, "endAt">, app: string): Promise<void> {
-  const { session, args, context } = run;
-  const reason = await awaitPrograms({ session, args, context, endAt: Infinity }, app);
+export async function awaitReady(session: Session, app: string): Promise<void> {
+  const reason = await awaitPrograms(session, app, Infinity);
   if (reason === undefined) return;
   throw new ClusterError("FAILED", `${app} does not run: ${reason}. See muster logs ${app}`);
 }
@@ -51,28 +30,26 @@ export async function awaitReady(run: Omit<VolumeRun, "endAt">, app: string): Pr
  * or else on any member. Returns the reason if they do not.
  */
 export async function awaitPrograms(
-  { session, args, context, endAt }: VolumeRun,
+  session: Session,
   app: string,
+  endAt: Millis,
   holder?: NodeId,
 ): Promise<string | undefined> {
-  const { clock } = context.ports();
-  const askHolder = (access: SurveyAccess) => clusterPrograms(access, holder);
-  using line = context.progress("starting");
+  const { clock } = session;
   let stalledMs = 0;
   while (true) {
     const polledAt = clock.now();
-    const view = await session.ask({ op: "show", app }, ROLLOUT_OUTAGE_MS);
+    const view = await session.ask({ op: "show", app }, MASTER_OUTAGE_MS);
     // Also ask the volume's member: the master's view may predate the restart, and often lacks the
     // state of individual programs.
-    const programs = await withClient(args, context, askHolder, { wholeMs: APP_REQUEST_MS })
-      .then(({ programs }) => programs, () => []);
+    const programs = await session.programs(holder).catch(() => []);
     const obstacle = obstacleOn(holder, view, programs);
     const hasCopies = view.placement.some(({ mode }) => mode === "copies");
     const limitMs = hasCopies ? NO_PRIMARY_MS : START_STALL_MS;
     if (obstacle === undefined || stalledMs >= limitMs) return obstacle?.reason;
     if (clock.now() >= endAt) return `${obstacle.reason}, and --timeout has expired`;
-    line.tell(0, 0, app);
-    await sleep(clock, MOVE_CHECK_MS);
+    session.show({ step: `starting ${app}` });
+    await sleep(clock, LOOK_MS, session.signal);
     if (!obstacle.isStarting) stalledMs += clock.now() - polledAt;
   }
 }

@@ -1,20 +1,41 @@
 import { assertEquals } from "@std/assert";
-import { AppSession, lockProject } from "../../../../../lib/cli/commands/apps/mod.ts";
-import { copyCommand } from "../../../../../lib/cli/commands/postgres/copy.ts";
-import { moveDatabase, redirect } from "../../../../../lib/cli/projects/deploy/database_move.ts";
-import { NameRelays } from "../../../../../lib/hosting/apps/agent/name_relays.ts";
-import type { Application } from "../../../../../lib/hosting/apps/config/mod.ts";
-import { ReleaseChecks } from "../../../../../lib/hosting/apps/master/requests/release_checks.ts";
-import { ProxyPeers } from "../../../../../lib/hosting/apps/peers/mod.ts";
-import type { ProjectView } from "../../../../../lib/hosting/apps/protocol/mod.ts";
-import type { JsonObject } from "../../../../../lib/base/core/mod.ts";
-import { DESK, type MachineProgram } from "../../../../cli/simulated_machines.ts";
-import type { Run } from "../../../../support/cli_harness.ts";
-import { DAEMON, DeployWorld, inject } from "../../deploy_world.ts";
+import type { Wanted } from "../../../lib/cli/commands/operations/mod.ts";
+import { NameRelays } from "../../../lib/hosting/apps/agent/name_relays.ts";
+import type { Application } from "../../../lib/hosting/apps/config/mod.ts";
+import { ReleaseChecks } from "../../../lib/hosting/apps/master/requests/release_checks.ts";
+import { ProxyPeers } from "../../../lib/hosting/apps/peers/mod.ts";
+import type { ProjectView } from "../../../lib/hosting/apps/protocol/mod.ts";
+import { type JsonObject, sleep } from "../../../lib/base/core/mod.ts";
+import { MoveScript } from "../../../lib/hosting/projects/master/move_script.ts";
+import { StepSession } from "../../../lib/hosting/projects/master/step_session.ts";
+import type { Run } from "../../support/cli_harness.ts";
+import { DAEMON, inject } from "../apps/deploy_world.ts";
+import { inOrder, type Plan, ProjectWorld } from "./project_world.ts";
 
 const WANTED = { project: "shop", program: "shop-db/app", server: "pg-shop-db" };
 const VOLUMES = { data: { path: "data" } };
 const COPY_MS = 4_000;
+
+const SERVICE = { service: "shop-db", program: "app" };
+
+/** The step that moves the data. */
+export const MOVE = [WANTED.server, {
+  type: "move",
+  ...SERVICE,
+  port: 5432,
+  extensions: [] as string[],
+}] as const;
+
+/** The steps that a Compose deploy takes for a service with data. */
+export const move: Plan = (): Wanted => ({
+  kind: "deploy",
+  steps: inOrder(MOVE, ["shop-web", { type: "resume" }]),
+});
+
+const redirect: Plan = () => ({
+  kind: "deploy",
+  steps: inOrder([WANTED.server, { type: "redirect", ...SERVICE }]),
+});
 
 /** What each application's file has. */
 const FILES: Record<string, JsonObject> = {
@@ -28,7 +49,7 @@ const FILES: Record<string, JsonObject> = {
  * neither images nor a proxy, so `names` and `tcp` are added after validation, and a writer looks
  * up in its member's saved state which database it reaches.
  */
-export class RedirectWorld extends DeployWorld {
+export class MoveWorld extends ProjectWorld {
   /** The rows of the two databases. */
   readonly rows = { old: [] as number[], server: [] as number[] };
   /** How many rows have been acknowledged. */
@@ -36,24 +57,24 @@ export class RedirectWorld extends DeployWorld {
   /** The database that each machine has last written to. */
   readonly writers = new Map<number, "old" | "server">();
   /** Called once the copy has begun, and once it has ended. */
-  onCopy: (stage: "begun" | "ended", session: AppSession) => unknown = () => {};
-  readonly #injected = new DisposableStack();
+  onCopy: (stage: "begun" | "ended", session: StepSession) => unknown = () => {};
+  /** The version of each writer that has started. */
+  readonly writerStarts: string[] = [];
 
-  static async start(seed = 1): Promise<RedirectWorld> {
-    const world = new RedirectWorld(seed);
+  static async start(seed = 1): Promise<MoveWorld> {
+    const world = new MoveWorld(seed);
     world.#simulateNames();
-    world.#addCommand();
-    const flagsOf = (machine: number) => ["--deploys", "--isolate", "--tag", `name=node${machine}`];
-    await world.found(1, flagsOf(1));
-    for (const machine of [2, 3]) await world.add(machine, "--voter", flagsOf(machine));
-    await world.machines.pass(3_000);
-    return world;
+    world.#simulateCopy();
+    return await world.startHosts();
+  }
+
+  writeFile(name: string, version = name, more: JsonObject = {}): void {
+    const hookless = { install: undefined, migrate: undefined } as never as JsonObject;
+    this.writeApp(name, { version }, { ...hookless, ...FILES[name], ...more });
   }
 
   deployApp(name: string, more: JsonObject = {}, ...flags: string[]): Promise<Run> {
-    const hookless = { install: undefined, migrate: undefined } as never as JsonObject;
-    const file = { name, project: "shop", ...hookless, ...FILES[name], ...more };
-    this.write({ version: name }, file, `/${name}`);
+    this.writeFile(name, name, more);
     return this.run("deploy", `/${name}`, ...flags);
   }
 
@@ -64,17 +85,8 @@ export class RedirectWorld extends DeployWorld {
     }
   }
 
-  /** Starts the steps that a Compose deploy takes, on a machine of its own. */
-  startMove(
-    how: "move" | "redirect" = "move",
-    desk = DESK + 1,
-    ...flags: string[]
-  ): MachineProgram {
-    return this.start(["postgres", "copy", how, "a", "b", ...flags], desk);
-  }
-
   move(how: "move" | "redirect" = "move", ...flags: string[]): Promise<Run> {
-    return this.machines.until(this.startMove(how, DESK, ...flags).done);
+    return this.operate(how === "move" ? move : redirect, ...flags);
   }
 
   async isRedirected(): Promise<boolean> {
@@ -95,18 +107,13 @@ export class RedirectWorld extends DeployWorld {
     assertEquals(this.rows[database], Array.from({ length: this.written }, (_, at) => at));
   }
 
-  override [Symbol.dispose](): void {
-    this.#injected.dispose();
-    super[Symbol.dispose]();
-  }
-
   #simulateNames(): void {
     const { machines, machines: { scriptsOf } } = this;
     const hold = { problem: undefined, bound: () => hold, [Symbol.dispose]() {} };
-    this.#injected.use(inject(NameRelays.prototype, "hold", () => () => Promise.resolve(hold)));
-    this.#injected.use(inject(ProxyPeers.prototype, "follow", () => () => {}));
+    this.injected.use(inject(NameRelays.prototype, "hold", () => () => Promise.resolve(hold)));
+    this.injected.use(inject(ProxyPeers.prototype, "follow", () => () => {}));
     const checks = ReleaseChecks.prototype;
-    this.#injected.use(
+    this.injected.use(
       inject(checks, "stored", (stored) =>
         function (this: ReleaseChecks, application) {
           return withAddresses(stored.call(this, application));
@@ -115,6 +122,8 @@ export class RedirectWorld extends DeployWorld {
     machines.scriptsOf = (process) => ({
       ...scriptsOf(process),
       writer: (script) => {
+        const plan = machines.fileSystem(process.number).text(`${script.start.cwd}/plan`);
+        this.writerStarts.push(JSON.parse(plan!).version);
         const write = () => {
           if (process.isDead) return;
           const database = this.#savedRedirects(process.number) ? "server" : "old";
@@ -141,24 +150,24 @@ export class RedirectWorld extends DeployWorld {
     );
   }
 
-  /** Takes over a command, since only a command gets a simulated machine's network and clock. */
-  #addCommand(): void {
-    this.#injected.use(inject(copyCommand, "run", () => async (args, context) => {
-      await using session = await AppSession.open(args, context);
-      const copy = async () => {
-        const rows = [...this.rows.old];
-        this.rows.server = [];
-        await this.onCopy("begun", session);
-        await new Promise<void>((done) => session.clock.setTimer(COPY_MS, done));
-        this.rows.server = rows;
-        await this.onCopy("ended", session);
-      };
-      return await session.attempt(async () => {
-        const view = await session.ask({ op: "project", project: "shop" });
-        await using _ = await lockProject(session, "shop", view);
-        if (args.positionals[0] === "redirect") await redirect(session, WANTED);
-        else await moveDatabase({ session, args, context }, WANTED, copy);
-      });
+  #simulateCopy(): void {
+    let session: StepSession;
+    this.injected.use(
+      inject(StepSession.prototype, "say", (say) =>
+        function (this: StepSession, text) {
+          say.call(session = this, text);
+        }),
+    );
+    this.injected.use(inject(MoveScript.prototype, "run", () => async () => {
+      const own = session;
+      const rows = [...this.rows.old];
+      this.rows.server = [];
+      await this.onCopy("begun", own);
+      await sleep(own.clock, COPY_MS, own.signal);
+      own.signal.throwIfAborted();
+      this.rows.server = rows;
+      await this.onCopy("ended", own);
+      return { databases: 1, tables: 1, rows: rows.length };
     }));
   }
 }
