@@ -3,8 +3,14 @@
  * replicas, dependencies that are down, cron runs and certificates.
  */
 import { keptRoundAdvice } from "./kept_round_rules.ts";
-import type { AppMemberView, AppView, PlacementView } from "../../hosting/apps/protocol/mod.ts";
-import type { Subject } from "./problem.ts";
+import type {
+  AppMemberView,
+  AppView,
+  PlacementView,
+  RolloutKind,
+} from "../../hosting/apps/protocol/mod.ts";
+import type { ProblemCode } from "./codes.ts";
+import { problemText, type Subject } from "./problem.ts";
 import { programSubject } from "./program_rules.ts";
 import { returnedCopyAdvice, standbyFaults } from "./standby_rules.ts";
 import {
@@ -33,6 +39,13 @@ export interface ClusterContext extends DownMembers {
   readonly ready: ReadonlyMap<string, readonly string[]>;
 }
 
+const ROLLOUT_NAMES: Record<RolloutKind, string> = {
+  deploy: "The deploy of release",
+  rollback: "The rollback to release",
+  secrets: "The rollout of new secrets for release",
+  undeploy: "The undeploy of release",
+};
+
 /** What is wrong with one application. */
 export function appSymptoms(app: AppView, context: ClusterContext): Symptom[] {
   const faults = [
@@ -57,12 +70,14 @@ export function appSymptoms(app: AppView, context: ClusterContext): Symptom[] {
 }
 
 /**
- * What can be told from one application's view alone, for commands that show only that. Causes on
+ * The problems with these codes, or all but risks, that can be told from one application's view alone, for commands that show only that. Causes on
  * members and in other applications are left out.
  */
-export function faultsOfApp(app: AppView): Pick<Symptom, "code" | "message" | "detail">[] {
+export function faultsOfApp(app: AppView, codes?: readonly ProblemCode[]): string[] {
   const context = { apps: [], down: [], justDown: [], programs: new Map(), ready: new Map() };
-  return appSymptoms(app, context);
+  return appSymptoms(app, context)
+    .filter(({ code }) => codes?.includes(code) ?? code !== "SINGLE_POINT_OF_FAILURE")
+    .map(problemText);
 }
 
 /** The ids of the problems that would explain the failure of any program of an application. */
@@ -80,18 +95,21 @@ export function appSubject({ name }: AppView): Subject {
   return { kind: "app", name, app: name };
 }
 
-/**
- * Reports failed rollouts. The view describes only the latest rollout, so this relies on the
- * master, which knows the earlier ones, to list the failures that still matter.
- */
 function* failedRollout(app: AppView): Iterable<Fault> {
-  const failures = app.problems.filter(({ kind }) => kind === "rollout");
+  const { rollout, live } = app;
+  const latest = rollout?.failure && { ...rollout, release: rollout.to, isCanceled: false };
+  const failures = app.failedRollouts ?? (latest ? [latest] : []);
   if (failures.length === 0) return;
+  const result = live === null ? "no release is live" : `release ${live} is live`;
+  const sentences = failures.map(({ kind, release, isCanceled }) => {
+    const what = `${ROLLOUT_NAMES[kind]} ${release ?? ""}`.trim();
+    return `${what} ${isCanceled ? "was canceled" : "failed"}; ${result}`;
+  });
   yield {
     code: "ROLLOUT_FAILED",
     subject: appSubject(app),
-    severity: failures.some(({ level }) => level === "bad") ? "warning" : "advice",
-    message: `${app.name}: ${failures.map(({ message }) => message).join(". ")}`,
+    severity: failures.every(({ isCanceled }) => isCanceled) ? "advice" : "warning",
+    message: `${app.name}: ${sentences.join(". ")}`,
     since: app.rollout?.failure ? app.rollout.endedAt ?? undefined : undefined,
     next: command("releases", app.name),
   };
@@ -295,10 +313,8 @@ function* certificateFaults({ name: app, certificates = [] }: AppView): Iterable
 
 function* adviceFor(app: AppView): Iterable<Fault> {
   const subject = appSubject(app);
-  for (const problem of app.problems) {
-    // `volume_rules.ts` reports the notes about volumes.
-    if (problem.kind !== "note" || problem.volume !== undefined) continue;
-    const message = `${app.name}: ${problem.message}`;
+  for (const note of app.notes) {
+    const message = `${app.name}: ${note}`;
     yield { code: "APP_NOTE", subject, key: message, message, next: command("releases", app.name) };
   }
   const risks = app.risks.filter(({ effect }) => effect === "stops");

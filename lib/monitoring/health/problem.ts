@@ -157,7 +157,9 @@ export function needsAttention({ cause, severity }: Problem): boolean {
 }
 
 /** A problem's message with its detail. */
-export function problemText({ message, detail }: Pick<Problem, "message" | "detail">): string {
+export function problemText(
+  { message, detail }: { message: string; detail?: string | undefined },
+): string {
   return detail === undefined ? message : `${message}: ${detail}`;
 }
 

@@ -57,7 +57,7 @@ function snapshotOf(scenario: Scenario): Snapshot {
     risks: [],
     privatePorts: [],
     sites: [],
-    problems: [],
+    notes: [],
   };
   const apps = scenario.apps?.map((app) => ({ name: "shop", live: 1, ...lists, ...app })) ?? [];
   return {

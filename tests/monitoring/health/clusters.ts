@@ -34,7 +34,7 @@ function repliesOf(condition: Condition): Cluster["replies"] {
     Object.fromEntries(names.map((name) => [name, dead.includes(name) ? "dead" : "alive"])),
   ) as { members: object[]; master: string };
   const master = dead.length > 1 ? null : view.master;
-  const common = { live: 2, rollout: null, notes: [], problems: [], risks: [], sites: [] };
+  const common = { live: 2, rollout: null, notes: [], risks: [], sites: [] };
   const shop = {
     ...common,
     name: "shop",

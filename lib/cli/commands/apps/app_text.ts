@@ -15,6 +15,7 @@ import {
   standbyText,
   type VolumeView,
 } from "../../../hosting/apps/protocol/mod.ts";
+import { faultsOfApp, runningText } from "../../../monitoring/health/mod.ts";
 import { formatAge, formatBytes, formatTable, type Paint, sanitize } from "../../terminal/mod.ts";
 import { cronText } from "./cron_text.ts";
 
@@ -179,14 +180,14 @@ export function appsTable(
   if (apps.length === 0) return "There are no applications: see muster deploy --help";
   const hasEnvironments = apps.some(({ environment }) => environment);
   const hasProjects = apps.some(({ project }) => project !== selected);
-  const rows = apps.map(({ name, live, releases, members, rollout, environment, project }) => {
+  const rows = apps.map((app) => {
+    const { name, live, releases, rollout, environment, project } = app;
     const release = releases.find(({ number }) => number === live);
-    const approved = members.filter(({ state }) => state !== "unapproved");
     return [
       name,
       String(live ?? NOTHING),
       release === undefined ? NOTHING : ago(release.deployedAt, now),
-      `${approved.filter(({ state }) => state === "current").length}/${approved.length}`,
+      runningText(app) ?? NOTHING,
       rollout === null ? NOTHING : `${titleOf(rollout)}: ${rollout.step}`,
       ...hasEnvironments
         ? [environment ? `${environment.name} of ${environment.of}` : NOTHING]
@@ -194,18 +195,10 @@ export function appsTable(
       ...hasProjects ? [project ?? NOTHING] : [],
     ];
   });
-  const header = ["APP", "LIVE", "DEPLOYED", "CURRENT", "LAST ROLLOUT"];
+  const header = ["APP", "LIVE", "DEPLOYED", "RUNNING", "LAST ROLLOUT"];
   if (hasEnvironments) header.push("ENVIRONMENT");
   if (hasProjects) header.push("PROJECT");
-  const notes = apps.flatMap(({ name, notes, problems }) =>
-    [
-      ...notes,
-      ...problems.filter(({ kind }) => kind === "cron" || kind === "volume").map(({ message }) =>
-        message
-      ),
-    ]
-      .map((note) => `${name}: ${note}`)
-  );
+  const notes = apps.flatMap((app) => faultsOfApp(app));
   return [table(header, rows, [1, 2, 3], paint), ...notes.map(sanitize)].join("\n");
 }
 
@@ -223,6 +216,8 @@ function imagesText(
 
 /** An application's releases, its members, its hooks' output, and an unsuccessful rollout. */
 export function releasesText(view: AppView, now: number, paint: Paint): string {
+  // The command prints the warnings separately.
+  const notes = view.notes.filter((note) => !view.warnings?.includes(note));
   const hasImages = view.releases.some(({ image }) => image !== undefined);
   const releases = view.releases.map((
     { number, state, deployedAt, by, files, message, ...images },
@@ -257,7 +252,7 @@ export function releasesText(view: AppView, now: number, paint: Paint): string {
     table(["MEMBER", "RELEASE", "STATE", "PROGRAMS"], members, [1], paint),
     volumesText(view.volumes ?? [], paint),
     ...view.cron?.map((program) => cronText(program, now, paint)) ?? [],
-    [...rolloutLines(view.rollout), ...view.notes, ...relationLines(view)].map(legibleLine).join(
+    [...rolloutLines(view.rollout), ...notes, ...relationLines(view)].map(legibleLine).join(
       "\n",
     ),
   ].filter((part) => part !== "").join("\n\n");

@@ -13,6 +13,7 @@ import {
 } from "../../../base/core/mod.ts";
 import { MASTER_OUTAGE_MS, START_STALL_MS } from "../../../hosting/procedures/mod.ts";
 import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG, timeoutOf } from "../../arguments/flag_values.ts";
+import { faultsOfApp } from "../../../monitoring/health/mod.ts";
 import type { Command } from "../../command.ts";
 import type { CommandContext } from "../../context.ts";
 import { EXIT } from "../../exit_code.ts";
@@ -173,14 +174,13 @@ async function untilRunning(waiting: Waiting, apps: readonly string[]): Promise<
   }
 }
 
-function obstaclesOf({ name, problems, placement }: AppView): string[] {
-  const named = problems.filter(({ kind }) => ["member", "placement", "volume"].includes(kind))
-    .map(({ message }) => message);
-  const missing = placement.filter(({ missing, members }) =>
-    missing > 0 || !members?.some(({ isPlaced }) => isPlaced)
-  )
-    .map(({ program }) => `${program} does not run: see muster why ${name}/${program}`);
-  return (named.length > 0 ? named : missing).map((line) => `${name}: ${line}`);
+function obstaclesOf(app: AppView): string[] {
+  const { name, placement } = app;
+  const named = faultsOfApp(app, ["RELEASE_BEHIND", "APP_FAILING", "VOLUME_UNAVAILABLE"]);
+  if (named.length > 0) return named;
+  return placement
+    .filter(({ missing, members }) => missing > 0 || !members?.some(({ isPlaced }) => isPlaced))
+    .map(({ program }) => `${name}: ${program} does not run: see muster why ${name}/${program}`);
 }
 
 /** Hooks and starts have their own time limits, after which the member reports a problem. */

@@ -6,6 +6,7 @@ import type { Millis } from "../../../base/core/mod.ts";
 import type { CopyView, ServerUsage } from "../../../hosting/apps/protocol/mod.ts";
 import type { ArchiveView } from "../../../hosting/backups/protocol/mod.ts";
 import type { Database } from "../../../hosting/procedures/mod.ts";
+import { faultsOfApp } from "../../../monitoring/health/mod.ts";
 import { archiveIn, backupStatus, type Caller, usageOf } from "../../programs/database_servers.ts";
 
 /** One server, as `--json` prints it. */
@@ -32,7 +33,7 @@ export function gatherStatus(
   if (servers.length === 0) return Promise.resolve([]);
   const backups = backupStatus(client, timeoutMs);
   return Promise.all(servers.map(async (server) => {
-    const { view: { name, problems }, port, replication: { wanted, copies } } = server;
+    const { view, view: { name }, port, replication: { wanted, copies } } = server;
     const measured = await usageOf(client, server, timeoutMs);
     const archived = archiveIn(await backups, name);
     return {
@@ -40,9 +41,7 @@ export function gatherStatus(
       port,
       wanted,
       copies,
-      problems: problems.map(({ volume, message }) =>
-        volume ? `${name}: ${volume.message}` : message
-      ),
+      problems: faultsOfApp(view),
       usage: measured.usage,
       archive: archived.archive,
       notes: [...archived.notes, ...measured.notes],

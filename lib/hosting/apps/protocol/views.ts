@@ -225,16 +225,14 @@ export interface PortView {
   readonly published: readonly { readonly bind: string; readonly port: number }[];
 }
 
-/** Something that needs an operator's attention. It is listed until it is put right. */
-export interface AppProblem {
-  /** What it is about. */
-  readonly kind: "rollout" | "member" | "placement" | "cron" | "volume" | "certificate" | "note";
-  /** `bad`: something has failed. `doubtful`: it may resolve itself, or be intended. */
-  readonly level: "bad" | "doubtful";
-  /** One line, which quotes no output. */
-  readonly message: string;
-  /** If it concerns a volume: its name, and the message without that. */
-  readonly volume?: { readonly name: string; readonly message: string };
+/** A rollout that has failed, and that no later one has put right. */
+export interface FailedRollout {
+  /** What started it. */
+  readonly kind: RolloutKind;
+  /** The release that it was about. */
+  readonly release: number | null;
+  /** Whether an operator has canceled it. */
+  readonly isCanceled: boolean;
 }
 
 /** Whether a release is a database's. */
@@ -302,8 +300,8 @@ export interface AppView extends AvailabilityView {
   readonly ports?: readonly PortView[];
   /** The live release's programs with `once`; absent if it has none. */
   readonly once?: readonly string[];
-  /** What needs attention, including the `notes`. */
-  readonly problems: readonly AppProblem[];
+  /** Newest first. A master of the previous release omits them. */
+  readonly failedRollouts?: readonly FailedRollout[];
 }
 
 /** All applications. */

@@ -7,7 +7,7 @@ import { paletteFor } from "../../../../lib/cli/terminal/mod.ts";
 
 const PRIMARY = { number: 1, member: { id: "a", name: "ada" }, role: "primary", isReady: true };
 const SERVER = {
-  view: { name: "db", problems: [] },
+  view: { name: "db", members: [], notes: [], placement: [], risks: [] },
   port: 15_432,
   replication: { copies: [PRIMARY] },
 };

@@ -78,7 +78,7 @@ Deno.test("status reports backups, and claims none only if it knows", async () =
       members,
       status: backups ? { security: {} } : {},
       "muster.metrics": { body: {} },
-      "muster.apps": { body: { apps: [{ name: "shop", live, ...lists, problems: [] }] } },
+      "muster.apps": { body: { apps: [{ name: "shop", live, ...lists, notes: [] }] } },
       "muster.alerts-report": { body: { channels: [{ name: "team" }], since: {}, silences: [] } },
       ...backups && { "muster.backups": backups },
     });

@@ -12,7 +12,7 @@ const HOSTS = ["ada", "bob", "eve"];
 
 function app(name: string, fields: object = {}): object {
   const placement = [{ program: "web", mode: "replicas", wanted: 3, missing: 0 }];
-  const lists = { releases: [], members: [], risks: [], privatePorts: [], sites: [], problems: [] };
+  const lists = { releases: [], members: [], risks: [], privatePorts: [], sites: [], notes: [] };
   return { name, live: 4, ...lists, placement, ...fields };
 }
 
@@ -105,7 +105,7 @@ Deno.test("a typical cluster's overview is the one in the manual, and fits any w
 Deno.test("everything is all right only if all was checked, and nothing is unusual", () => {
   const forbidden = { error: "forbidden" };
   const stopped = app("shop", { placement: [{ wanted: 0, missing: 0 }] });
-  const noted = app("shop", { problems: [{ kind: "note", message: "Set KEY" }] });
+  const noted = app("shop", { notes: ["Set KEY"] });
   const keeping = (id: string) => {
     const previousCopies = [{ id, member: { name: "ada" }, directory: "/old" }];
     const standby = {
@@ -217,7 +217,7 @@ Deno.test("names and notes in the overview cannot control the terminal or a shel
   const text = overview({
     hosts: [name, "bob"],
     updated: [name],
-    apps: [{ ...BLOG, name, problems: [{ kind: "note", message: name }] }],
+    apps: [{ ...BLOG, name, notes: [name] }],
     snapshot: { channels: { value: { channels: [{ name }], silences: [] } } },
   }).join("\n");
   assert(!text.includes("\x1b"), text);

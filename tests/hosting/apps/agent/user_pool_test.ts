@@ -7,6 +7,7 @@ import type { JsonObject } from "../../../../lib/base/core/mod.ts";
 import { AppImages } from "../../../../lib/hosting/apps/agent/app_images.ts";
 import { UnpackedLayers } from "../../../../lib/hosting/apps/images/mod.ts";
 import { APPS_SERVICE, type ProjectView } from "../../../../lib/hosting/apps/protocol/mod.ts";
+import { faultsOfApp } from "../../../../lib/monitoring/health/mod.ts";
 import type { Run } from "../../../support/cli_harness.ts";
 import { assertRun, DAEMON, inject } from "../deploy_world.ts";
 import { FLAGS, STANDBY_FILE, StandbyWorld } from "../standby/standby_world.ts";
@@ -122,7 +123,7 @@ Deno.test("volumes with real users and their standby stay on members with a pool
   assertRun(await deployImage(world, { ...file, standby: false }), 0);
   await restart(world, 3, FLAGS);
   const advice = "no pool of user ids on node3. Run muster machine upgrade";
-  assertStringIncludes(JSON.stringify((await world.view()).problems), advice);
+  assertStringIncludes(JSON.stringify(faultsOfApp(await world.view())), advice);
   assertRun(await deployImage(world, file), UNSUPPORTED, advice);
   await restart(world, 3, WITH_POOL);
   await world.runs("3:v1");

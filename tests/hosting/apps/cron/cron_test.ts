@@ -69,7 +69,7 @@ Deno.test("a cron program's runs are recorded, and outlast deploys but not an un
   const { state, member, exitCode, output } = await runByHand(world);
   assertEquals([state, member, exitCode, output], ["failed", "node2", 3, ["working"]]);
   assertMatch(await world.succeed("releases", "shop"), /exited with status 3\n {2}working/);
-  assertMatch(await world.succeed("releases"), /^shop: .*report.*failed/m);
+  assertMatch(await world.succeed("releases"), /^The last run of shop\/report .*failed/m);
   const metrics = JSON.parse(await world.succeed("call", "node1", "muster.metrics"));
   assertEquals(prometheusText(metrics).match(/^muster_cron_.*/gm), [
     'muster_cron_failed{app="shop",program="report"} 1',

@@ -1,4 +1,5 @@
 import { assertEquals } from "@std/assert";
+import { faultsOfApp } from "../../../../lib/monitoring/health/mod.ts";
 import { assertRun, DAEMON, DeployWorld } from "../deploy_world.ts";
 
 const FILE = {
@@ -14,10 +15,10 @@ Deno.test("maintenance holds cron back through a deploy and a restart, and one r
   await world.reboot(2);
   await world.machines.pass(200_000);
   assertEquals(world.ran("report", "v2"), []);
-  const { problems, cron } = JSON.parse((await world.run("releases", "shop", "--json")).out);
+  const view = JSON.parse((await world.run("releases", "shop", "--json")).out);
   assertEquals([
-    problems.length,
-    cron[0].runs.filter(({ state }: { state: string }) => state === "waiting").length,
+    faultsOfApp(view).length,
+    view.cron[0].runs.filter(({ state }: { state: string }) => state === "waiting").length,
   ], [1, 1]);
   assertRun(await world.run("status"), 0, "muster maintenance shop --off");
   assertRun(await world.run("maintenance", "shop", "--off"), 0, "not in maintenance");

@@ -1,5 +1,6 @@
 /** Runs programs with `once` in a BusyBox image, on a real node. */
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { faultsOfApp } from "../../../../lib/monitoring/health/mod.ts";
 import { busyboxLayer, ociArchive } from "../../../support/images.ts";
 import { Host } from "../host.ts";
 import { giveOwnTun, NEEDS_OWN_TUN } from "./own_tun.ts";
@@ -48,8 +49,8 @@ Deno.test(
       assertStringIncludes(out, "schema: www");
       assert(!out.includes("open-sesame"));
       await assertRejects(() => host.muster("why shop/seed"), Error, "runs only in a deploy");
-      const { problems, risks, warnings } = JSON.parse(await host.muster("releases shop --json"));
-      assertEquals([problems, risks, warnings], [[], [], undefined]);
+      const view = JSON.parse(await host.muster("releases shop --json"));
+      assertEquals([faultsOfApp(view), view.risks, view.warnings], [[], [], undefined]);
 
       const web = {
         protocol: "none",

@@ -27,7 +27,7 @@ Deno.test("the commands show what changes, and end by saying which release is li
       await world.succeed("releases", "shop"),
       /1 +live .* ada \(token a\w{10}\) .* First\n/,
     );
-    assertMatch(await world.succeed("releases"), /\nshop +1 .* 2\/2 /);
+    assertMatch(await world.succeed("releases"), /\nshop +1 .* 2 of 2 /);
   });
 
   await t.step("a dry run lists the differences, and writes nothing", async () => {

@@ -18,6 +18,7 @@ import { volumeFaults } from "../../../../lib/monitoring/health/volume_rules.ts"
 import { METRICS_SERVICE } from "../../../../lib/monitoring/metrics/mod.ts";
 import { prometheusText } from "../../../../lib/monitoring/metrics/prometheus/mod.ts";
 import type { Health } from "../../../../lib/monitoring/health/mod.ts";
+import { faultsOfApp } from "../../../../lib/monitoring/health/mod.ts";
 import { assertRun, DAEMON, DeployWorld } from "../deploy_world.ts";
 import { FLAGS, STANDBY_FILE, StandbyWorld } from "../standby/standby_world.ts";
 
@@ -42,8 +43,8 @@ async function deployAlone(world: DeployWorld, file: JsonObject): Promise<void> 
   assertNotMatch(deploy.out + deploy.err, /warning|needs|quorum/i);
   await world.machines.pass(60_000);
   assertEquals(await problemsOf(world), []);
-  const { problems, warnings } = await world.view();
-  assertEquals({ problems, warnings }, { problems: [], warnings: undefined });
+  const view = await world.view();
+  assertEquals([faultsOfApp(view), view.warnings], [[], undefined]);
   const status = await world.run("status");
   assertEquals(status.out.match(/With three|stops/g), ["With three"]);
 }

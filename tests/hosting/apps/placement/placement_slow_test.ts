@@ -3,6 +3,7 @@ import { readApplication } from "../../../../lib/hosting/apps/config/mod.ts";
 import { Driver } from "../../../../lib/hosting/apps/master/mod.ts";
 import { rolloutOf } from "../../../../lib/hosting/apps/records.ts";
 import type { JsonObject } from "../../../../lib/base/core/mod.ts";
+import { faultsOfApp } from "../../../../lib/monitoring/health/mod.ts";
 import { assertRun, DeployWorld, inject } from "../deploy_world.ts";
 import { chosenFor, copiesOf, daemons, runsOn } from "./placement_world.ts";
 
@@ -284,7 +285,7 @@ Deno.test("a member that can run none of the programs does not fail a deploy", a
   const file = daemons({ web: { on: { n: "2" } } });
   assertRun(await world.deploy({ version: "v1", fails: { install: [1], migrate: [1] } }, file), 0);
   assertEquals([world.running, world.ran("install", "v1")], ["2:v1", [1, 2, 3]]);
-  assertEquals((await world.view()).problems, []);
+  assertEquals(faultsOfApp(await world.view()), []);
   assertRun(await world.deploy({ version: "v2", fails: { install: [2] } }, file), 1, "on node2");
 });
 

@@ -3,6 +3,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { ClusterError, sleep } from "../../../../lib/base/core/mod.ts";
 import { volumeLacking } from "../../../../lib/hosting/apps/protocol/mod.ts";
 import { Transfers } from "../../../../lib/hosting/apps/standby/member/transfers.ts";
+import { faultsOfApp } from "../../../../lib/monitoring/health/mod.ts";
 import { DESK } from "../../../cli/simulated_machines.ts";
 import { assertRun, DAEMON, type DeployWorld, inject } from "../deploy_world.ts";
 import { RoundSender } from "../standby/simulated_rounds.ts";
@@ -51,7 +52,7 @@ Deno.test("a move stops the programs once its rounds no longer shrink, and no co
   const move = world.start(["volume", "move", "shop/files", "node2"], DESK + 1);
   await world.until(() => rounds.length > 0, () => "no round");
   const view = await world.view();
-  assertEquals([view.problems, volumeLacking(view, view.members[0]!.id)], [[], undefined]);
+  assertEquals([faultsOfApp(view), volumeLacking(view, view.members[0]!.id)], [[], undefined]);
   world.commandMs = 0;
   const runs = world.reports.length;
   await world.until(() => world.reports.length > runs, () => "no cron run during the move");

@@ -2,6 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { sleep } from "../../../../lib/base/core/mod.ts";
 import { VolumeDisk } from "../../../../lib/hosting/apps/volumes/mod.ts";
+import { faultsOfApp } from "../../../../lib/monitoring/health/mod.ts";
 import { assertRun, DeployWorld, inject } from "../deploy_world.ts";
 
 const volumes = { media: { path: "media", source: "/mnt/shared" } };
@@ -25,7 +26,7 @@ Deno.test("a deploy that is repeated while its source is being marked still find
     const world = await slowToMark(stack, delaysMs);
     assertRun(await world.deploy({ version: "v1" }, { volumes }), 0);
     await world.machines.pass(20_000);
-    assertEquals((await world.view()).problems, []);
+    assertEquals(faultsOfApp(await world.view()), []);
     await world.runs("1:v1");
   }
 });

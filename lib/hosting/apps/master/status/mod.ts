@@ -1,5 +1,6 @@
 /**
- * The state of applications as operators see it: views, problems and warnings.
+ * The state of applications as operators see it: views and warnings. `monitoring/health` finds
+ * the problems in them.
  *
  * | owns                                           | file            |
  * |------------------------------------------------|-----------------|
@@ -7,7 +8,6 @@
  * | the same for one release, and in words         | `assessed.ts`   |
  * | what a deploy says about the loss of a host    | `host_loss.ts`  |
  * | host names, ports and `once` programs          | `images.ts`     |
- * | what needs attention                           | `problems.ts`   |
  * | what a deploy cannot know                      | `warnings.ts`   |
  * | a release's variables and secrets' names       | `variables.ts`  |
  * | what operators see                             | `views.ts`      |

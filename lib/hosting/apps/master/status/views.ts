@@ -15,6 +15,7 @@ import {
   type Changes,
   type CronView,
   type DeployPlan,
+  type FailedRollout,
   type ImageView,
   type Pause,
   pauseNote,
@@ -42,7 +43,6 @@ import { sitePrefix } from "../../../routes/mod.ts";
 import type { SecretVersions } from "../../../secrets/mod.ts";
 import { bindWarnings, forwardNotes, sharedHosts, siblingsView } from "../checks/mod.ts";
 import { imageView } from "./images.ts";
-import { problemsOf } from "./problems.ts";
 import { awaitsHosts } from "../../first_host.ts";
 import { appOfProgram, redirectOf } from "../../redirects.ts";
 import { getsSecret } from "../../secret_scope.ts";
@@ -149,7 +149,7 @@ export function appView(
     .map(({ id, name }) => ({ id, name }));
   const serves = all.flatMap((other) => redirectOf(other) ?? [])
     .filter(({ target }) => appOfProgram(target) === name).map(({ program }) => program);
-  const view: Omit<AppView, "problems"> = {
+  return {
     name,
     ...record.project && { project: record.project },
     ...record.needs && { needs: record.needs },
@@ -161,7 +161,8 @@ export function appView(
     members,
     awaitsHosts: awaitsHosts(record, hosts),
     approved,
-    notes,
+    notes: [...notes, ...shared],
+    failedRollouts: failedRolloutsOf(record),
     ...lacksFiles && { lacksFiles },
     ...record.maintenance && { maintenance: record.maintenance },
     sites: live === undefined ? [] : sitesOf(live.application, forwarders),
@@ -172,7 +173,18 @@ export function appView(
     ...volumes.length > 0 && { volumes },
     ...certificates.length > 0 && { certificates },
   };
-  return { ...view, problems: problemsOf(record, { ...view, notes: [...notes, ...shared] }) };
+}
+
+/** A failure counts until a later rollout succeeds. New secrets do not fix a failed deploy. */
+export function failedRolloutsOf({ rollouts }: AppRecord): FailedRollout[] {
+  const decided = rollouts.filter(({ step, failure }) => step === "done" || failure !== null);
+  const latest = new Set([decided[0], decided.find(({ kind }) => kind !== "secrets")]);
+  return decided.filter((rollout) => latest.has(rollout) && rollout.failure !== null)
+    .map(({ kind, from, to, canceledBy }) => ({
+      kind,
+      release: (to ?? from)?.release ?? null,
+      isCanceled: canceledBy !== undefined,
+    }));
 }
 
 /** Describes an application that is held after a restore of the cluster. */
@@ -194,7 +206,7 @@ export function pausedView(view: AppView, pause: Pause, isProgressing: boolean):
 
 /** One note takes the place of all that is wrong only because the application may not run. */
 function idleView(view: AppView, summary: string, message: string): AppView {
-  const { members, cron, placement, problems } = view;
+  const { members, cron, placement } = view;
   return {
     ...view,
     members: members.map((each) => each.state === "behind" ? { ...each, state: "current" } : each),
@@ -212,10 +224,6 @@ function idleView(view: AppView, summary: string, message: string): AppView {
     })),
     risks: [],
     notes: [message],
-    problems: [
-      { kind: "note", level: "doubtful", message },
-      ...problems.filter(({ kind }) => kind === "rollout" || kind === "volume"),
-    ],
   };
 }
 

@@ -161,7 +161,7 @@ Deno.test("resume waits for the data, and names what does not run", async () => 
   assertRun(await world.machines.until(waiting.done), 0, "shop runs release 1");
   assertRun(await world.run("resume"), 1, "volume:db/data: no space");
   const forced = await world.run("resume", "--force");
-  assertRun(forced, 1, "db: Volume data", "install failed");
+  assertRun(forced, 1, "The volume db/data", "install failed");
   assertEquals(world.ran("app", "d1"), []);
 });
 

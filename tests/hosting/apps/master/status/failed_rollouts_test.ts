@@ -1,7 +1,8 @@
 import { assertEquals } from "@std/assert";
-import { problemsOf } from "../../../../../lib/hosting/apps/master/status/problems.ts";
+import { failedRolloutsOf } from "../../../../../lib/hosting/apps/master/status/views.ts";
 import type { AppView } from "../../../../../lib/hosting/apps/protocol/mod.ts";
 import type { AppRecord } from "../../../../../lib/hosting/apps/records.ts";
+import { faultsOfApp } from "../../../../../lib/monitoring/health/mod.ts";
 
 /** The messages for an application whose release 2 is live. Rollouts are newest first. */
 function messages(rollouts: string[], view: object = {}): string[] {
@@ -16,11 +17,10 @@ function messages(rollouts: string[], view: object = {}): string[] {
       failure: step === "failed" || step === "revert" ? {} : null,
     })),
   };
-  return problemsOf(
-    record as unknown as AppRecord,
-    { members: [], notes: [], placement: [], ...view } as unknown as AppView,
-  )
-    .map(({ message }) => message);
+  const failedRollouts = failedRolloutsOf(record as unknown as AppRecord);
+  const lists = { members: [], notes: [], placement: [], risks: [] };
+  const app = { name: "shop", live: 2, rollout: record.rollouts[0], failedRollouts };
+  return faultsOfApp({ ...app, ...lists, ...view } as unknown as AppView);
 }
 
 Deno.test("a failed rollout needs attention until a later one puts it right", () => {
@@ -36,7 +36,11 @@ Deno.test("a failed rollout needs attention until a later one puts it right", ()
     [["deploy done", "secrets failed"], []],
   ];
   for (const [rollouts, expected] of cases) {
-    assertEquals(messages(rollouts), expected, `${rollouts}`);
+    assertEquals(
+      messages(rollouts),
+      expected[0] ? [`shop: ${expected.join(". ")}`] : [],
+      `${rollouts}`,
+    );
   }
 });
 
@@ -45,14 +49,14 @@ Deno.test("a member that lags needs attention, except during a rollout", () => {
   const looping = { problem: "shop/web is crash-looping" };
   const cases: [rollout: string, bob: object, expected: string[]][] = [
     ["done", {}, []],
-    ["done", { state: "behind", release: 1 }, ["bob is behind, with release 1"]],
-    ["switch", { state: "behind", release: 1 }, []],
-    ["switch", { state: "behind", problem: "no space" }, ["bob is behind: no space"]],
+    ["done", { state: "behind" }, ["shop does not run its live release on bob"]],
+    ["switch", { state: "behind" }, []],
+    ["switch", { state: "behind", problem: "full" }, [
+      "shop does not run its live release on bob: full",
+    ]],
     ["done", { state: "away" }, []],
-    ["done", { state: "away", release: 1 }, ["bob is down or silent, with release 1"]],
-    ["done", { state: "away", programs: ["db"] }, ["Every member that runs db is down or silent"]],
     ["done", { state: "unapproved", release: null, programs: [] }, []],
-    ["done", looping, ["On bob: shop/web is crash-looping"]],
+    ["done", looping, ["shop is failing on bob: shop/web is crash-looping"]],
   ];
   for (const [step, bob, expected] of cases) {
     const members = [ada, { ...ada, name: "bob", ...bob }];
@@ -63,6 +67,13 @@ Deno.test("a member that lags needs attention, except during a rollout", () => {
 Deno.test("a cron run with an unknown outcome needs attention", () => {
   const after = (state: string) =>
     messages([], { cron: [{ program: "report", last: { state, member: "bob" } }] });
-  assertEquals(after("unknown"), ["The last run of report on bob has an unknown outcome"]);
+  assertEquals(after("unknown"), ["The last run of shop/report on bob has an unknown outcome"]);
   assertEquals(after("succeeded"), []);
+});
+
+Deno.test("the latest rollout's failure is found although an older master does not list it", () => {
+  const rollout = { kind: "deploy", to: 3, failure: {} };
+  assertEquals(messages([], { failedRollouts: undefined, rollout }), [
+    "shop: The deploy of release 3 failed; release 2 is live",
+  ]);
 });
