@@ -103,7 +103,9 @@ export class Gateway {
     );
     app.get("/api/v1/features", taking(), async ({ var: { caller } }) => {
       const { featuresInUse } = await import("./features.ts");
-      return jsonAnswer({ used: await featuresInUse(callerOf(caller.client, FEATURES_MS), sources.clock) });
+      return jsonAnswer({
+        used: await featuresInUse(callerOf(caller.client, FEATURES_MS), sources.clock),
+      });
     });
     addProgramRoutes(app, sources.clock);
     addViewRoutes(app, sources);

@@ -19,7 +19,7 @@ import {
 import type { AppReport } from "./assignments.ts";
 
 /** What a member last told this master; `undefined` if it has been removed. */
-type StatusOf = (
+export type StatusOf = (
   id: NodeId,
 ) => { readonly tags: Tags; readonly report: AppReport | undefined } | undefined;
 

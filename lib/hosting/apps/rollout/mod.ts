@@ -17,7 +17,7 @@
  *
  * @module
  */
-export { stillUnguarded } from "./access_rules.ts";
+export { type StatusOf, stillUnguarded } from "./access_rules.ts";
 export * from "./assignments.ts";
 export * from "./groups.ts";
 export * from "./machine.ts";

@@ -31,11 +31,9 @@ const OPERATIONS: Record<AppOp, "shop" | "shop,blog" | ""> = {
   "link-users": "",
   purge: "",
   project: "shop,blog",
-  "lock-project": "shop",
-  "set-needs": "shop",
+  "lock-project": "shop,blog",
   "plan-undo": "shop",
-  pause: "",
-  redirect: "",
+  "plan-redirect": "",
   "end-redirect": "",
 };
 

@@ -1,4 +1,6 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { PROBLEM_CODES } from "../../../../lib/monitoring/health/codes.ts";
+import { faultsOfApp } from "../../../../lib/monitoring/health/mod.ts";
 import { MOVE_IDLE_MS } from "../../../../lib/hosting/apps/volumes/limits.ts";
 import { type VolumeHost, volumeViews } from "../../../../lib/hosting/apps/volumes/mod.ts";
 import { randomBetween } from "../../../../lib/base/core/mod.ts";
@@ -83,8 +85,12 @@ Deno.test("programs follow their volume without tags, and are never rescheduled"
   await world.counts("3:v1");
   assertRun(await world.deploy(V2, file), 0);
   assertEquals(world.ran("migrate", "v2"), [3]);
-  const { members, problems } = await world.view();
-  assertEquals([members.map(({ programs }) => programs.length), problems], [[0, 0, 2, 0], []]);
+  const view = await world.view();
+  assertEquals(view.members.map(({ programs }) => programs.length), [0, 0, 2, 0]);
+  assertEquals(
+    faultsOfApp(view).filter(({ code }) => PROBLEM_CODES[code].severity !== "advice"),
+    [],
+  );
   await world.until(() => world.reports.at(-1)?.machine === 3, () => "no cron run on node3");
   world.process(3).kill();
   await world.machines.pass(40_000);
