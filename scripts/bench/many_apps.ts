@@ -125,9 +125,12 @@ function writeApplication({ top, port }: Site, number: number, version = 0, head
 }
 
 async function idleShareOf({ pid }: Site): Promise<number> {
-  const runtime = Deno.realPathSync(`/proc/${pid}/exe`);
-  const own = [pid, ...childrenOf(pid)]
-    .filter((each) => Deno.realPathSync(`/proc/${each}/exe`) === runtime);
+  const all = [pid, ...childrenOf(pid)];
+  // A child may end meanwhile.
+  const programs = await Promise.all(
+    all.map((each) => Deno.realPath(`/proc/${each}/exe`).catch(() => undefined)),
+  );
+  const own = all.filter((_, at) => programs[at] === programs[0]);
   const before = own.map(processorTimes);
   await delay(SAMPLE_MS);
   return own.reduce((sum, each, at) => sum + processorMsSince(before[at]!, each), 0) / SAMPLE_MS;
