@@ -1,5 +1,4 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { PROBLEM_CODES } from "../../../../lib/monitoring/health/codes.ts";
 import { faultsOfApp } from "../../../../lib/monitoring/health/mod.ts";
 import { MOVE_IDLE_MS } from "../../../../lib/hosting/apps/volumes/limits.ts";
 import { type VolumeHost, volumeViews } from "../../../../lib/hosting/apps/volumes/mod.ts";
@@ -87,10 +86,7 @@ Deno.test("programs follow their volume without tags, and are never rescheduled"
   assertEquals(world.ran("migrate", "v2"), [3]);
   const view = await world.view();
   assertEquals(view.members.map(({ programs }) => programs.length), [0, 0, 2, 0]);
-  assertEquals(
-    faultsOfApp(view).filter(({ code }) => PROBLEM_CODES[code].severity !== "advice"),
-    [],
-  );
+  assertEquals(faultsOfApp(view), []);
   await world.until(() => world.reports.at(-1)?.machine === 3, () => "no cron run on node3");
   world.process(3).kill();
   await world.machines.pass(40_000);
