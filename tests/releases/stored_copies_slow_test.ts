@@ -93,7 +93,7 @@ Deno.test("a volume's copies and Patroni's store from release cdff3962 survive a
     const { ID: lease } = await untilPasses(() => db.store("lease/grant", { TTL: 3_600 }));
     await db.promote(2, lease);
     const { rows: primaryName } = await untilPasses(() => db.primary());
-    await site.until("status --verbose", new RegExp(`primary on ${primaryName},`));
+    await site.until("status", new RegExp(`primary on ${primaryName},`));
     await site.backUp();
 
     await t.step("this version starts all copies, and renews the old lease", async () => {
