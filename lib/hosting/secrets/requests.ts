@@ -199,3 +199,19 @@ export const SECRET_VALUES_SERVICE = singleService("muster.secret-values", { fro
   request: object({ app, versions }, { isolates: boolean }),
   reply: reply<SecretValues>(),
 });
+
+/** The secret with the settings that a `replicated` service's server has. */
+export const APPLIED_SECRET = "REPLICATED_SERVER";
+/** The secret with those that it is to get. */
+export const WANTED_SECRET = "REPLICATED_WANTED";
+
+/** Throws if the request writes a server's settings, which the master applies as its superuser. */
+export function checkUnprivileged(request: SecretsRequest): void {
+  const written = request.op === "delete"
+    ? [request.name]
+    : request.op === "set" || request.op === "stage"
+    ? Object.keys(request.values)
+    : [];
+  const name = written.find((each) => each === APPLIED_SECRET || each === WANTED_SECRET);
+  if (name !== undefined) throw new ClusterError("FORBIDDEN", `Only an admin may change ${name}`);
+}

@@ -22,6 +22,7 @@ import type {
 import { HOLDER_TIMEOUT_MS, ROLL_POLL_MS, SECRET_REQUEST_MS, UPKEEP_MS } from "./limits.ts";
 import { loginWarnings } from "./login_warnings.ts";
 import {
+  checkUnprivileged,
   SECRET_VALUES_SERVICE,
   SECRETS_MASTER_SERVICE,
   SECRETS_SERVICE,
@@ -302,7 +303,10 @@ export class Secrets implements Part, AppSecrets, SealedData {
     if (!this.#keys.mayVote(from)) {
       throw new ClusterError("FORBIDDEN", "Ask a member that may vote");
     }
-    if (needsIsolation) await this.#users.checkIsolated?.();
+    if (needsIsolation) {
+      checkUnprivileged(request);
+      await this.#users.checkIsolated?.();
+    }
     switch (request.op) {
       case "set": {
         const set = await this.#writer.set(

@@ -14,6 +14,6 @@ Deno.test("a release is stored with its marks, and a command may send them", asy
   assertEquals(live.application.programs, { app: stored });
 
   const application = { ...live.application, programs: { app: { ...stored, secrets: null } } };
-  const plan: DeployPlan = await ask({ op: "plan", application, knowsChoices: true });
+  const plan: DeployPlan = await ask({ op: "plan", application });
   assertEquals([plan.isCurrent, plan.programs.changed], [true, []]);
 });

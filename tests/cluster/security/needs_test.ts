@@ -36,6 +36,7 @@ const OPERATIONS: Readonly<Record<string, Json[]>> = {
   "muster.history": [{ range: "3h" }],
   "muster.node": ["status", "leave", "reload-config"].map((type) => ({ type })),
   "muster.policy": ["set", "del"].map((op) => ({ op, service: "greet" })),
+  "muster.projects": [{ op: "follow", project: "a" }],
   "muster.route": ["set", "del"].map((op) => ({ op, service: "greet" })),
   "muster.rtt": [{ to: "a" }],
   "muster.query": [{ service: "greet" }],

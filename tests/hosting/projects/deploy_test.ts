@@ -152,6 +152,14 @@ Deno.test("a deploy token gains no right through an operation", async () => {
     ]
   ) assertRun(await start(fields, web), 4);
 
+  // The master applies a server's settings as its superuser.
+  for (const op of ["set", "stage"]) {
+    const values = { REPLICATED_WANTED: "{}" };
+    const request = { op, app: "shop-web", values, ...op === "stage" && { project: "shop" } };
+    const run = await world.run("call", "muster.secrets", JSON.stringify(request), ...web);
+    assertRun(run, 4, "Only an admin may change REPLICATED_WANTED");
+  }
+
   // Its rollouts are held to the application's grant.
   const queues = { payments: {} };
   const widen: Plan = async (upload) => {

@@ -1,5 +1,5 @@
 /** A server replaces a project's database, on a simulated cluster whose clients write all along. */
-import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
+import { assert, assertEquals, assertRejects, assertThrows, assertMatch } from "@std/assert";
 import { endPause, pauseApps } from "../../../lib/hosting/projects/master/pauses.ts";
 import { Backups } from "../../../lib/hosting/backups/mod.ts";
 import { Agent } from "../../../lib/hosting/apps/agent/agent.ts";
@@ -171,7 +171,8 @@ Deno.test("a failed copy, or a pause with a gap, leaves the clients on the old d
   await world.deployAll();
   world.onCopy = () => Promise.reject(new Error("The tables differ"));
   assertRun(await world.move(), 1, "The tables differ");
-  assertRun(await world.run("start", "--project", "shop"), 0, "The last deploy failed at");
+  const { out, err } = await world.run("rollback", "--project", "shop", "--dry-run");
+  assertMatch(out + err, /The last deploy failed at .*: The tables differ/);
   await world.writesTo("old");
   world.onCopy = async (stage, session) => {
     if (stage === "ended") await pauseApps(session, ["shop-web"]);

@@ -107,13 +107,35 @@ Deno.test("an operator can give a restore up, also one that has no operation", a
   assertRun(await world.run(...RESTORE, "--cancel", "--yes"), 0, "the restore is given up");
   await world.runs(RUNNING);
 
-  // Starting over with a backup that cannot be planned leaves only the pause, as 0.8.0 did.
+  // A backup that cannot be found does not end the restore.
   assertRun(await world.operate(restore), 1);
   assertRun(await world.run(...RESTORE, "--backup", "abc-2", "--yes"), 1);
+  assertEquals(world.operation?.endedAt, null);
+  const cancel = (halfRestored: string) => {
+    const request = {
+      op: "cancel",
+      project: "shop",
+      number: world.operation!.number,
+      halfRestored,
+    };
+    return world.succeed("call", "muster.projects", JSON.stringify(request));
+  };
+  await cancel("hold");
   assertEquals(await world.ended(), "done pending pending");
   await world.machines.pass(30_000);
   assertEquals(world.running, "");
   assertRun(await world.run("start", "--project", "shop"), 1, "paused until the restore");
+
+  // Nor does the cancellation of another operation, which needs no admin, end the pause.
+  world.startOperation(() => ({
+    kind: "deploy",
+    steps: inOrder(["shop", { type: "await-server" }]),
+  }));
+  await world.until(() => world.operation?.kind === "deploy", () => "not begun");
+  await cancel("serve");
+  await world.ended();
+  await world.machines.pass(30_000);
+  assertEquals(world.running, "");
   assertRun(await world.run(...RESTORE, "--cancel", "--yes"), 0, "the restore is given up");
   assertEquals(world.running, RUNNING);
 });

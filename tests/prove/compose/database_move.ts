@@ -60,7 +60,7 @@ const RESTORE_STEPS: readonly Step[] = [
 /** Proves that the project always ends up on exactly one database, with every acknowledged row. */
 export async function proveDatabaseMove(fleet: Fleet): Promise<void> {
   const { lab, laptop } = fleet;
-  const { servers } = lab;
+  let { servers } = lab;
   let rows: Rows;
   await fleet.server("ada");
   await fleet.machine("init ada --install postgresql,patroni,python3-etcd");
@@ -71,6 +71,8 @@ export async function proveDatabaseMove(fleet: Fleet): Promise<void> {
   await grow();
   await tryOldVolume();
   for (const step of MOVE_STEPS) await interruptMove(step);
+  // The backup server is no member.
+  servers = [...servers];
   await fleet.backUpTo(await lab.server("nas"));
   for (const step of RESTORE_STEPS) await interruptRestore(step);
   assertEquals([...commandLines.matches], []);

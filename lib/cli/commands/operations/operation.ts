@@ -171,10 +171,12 @@ export class ProjectOperation {
   /** Says how to go on with the operation that the command has left running, if there is one. */
   get detachedAdvice(): string | undefined {
     const { view } = this;
-    if (view === "unknown") return "It may have started: run the command again to see";
+    if (view === "unknown") return "It may have started: to see, repeat the command without --yes";
     if (view?.endedAt !== null) return undefined;
-    return `The master goes on with the ${view.kind}. To follow it, run the command again; to ` +
-      `stop it, run ${this.commandFor(view)} --cancel`;
+    // With --yes, a restore that has ended meanwhile would run a second time.
+    const again = view.kind === "restore" ? "again without --yes" : "again";
+    return `The master goes on with the ${view.kind}. To follow it, run the command ${again}; ` +
+      `to stop it, run ${this.commandFor(view)} --cancel`;
   }
 
   /** The command for an operation's kind and project. */

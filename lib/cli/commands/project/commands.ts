@@ -14,7 +14,7 @@ interface ProjectForm extends Pick<Command, "usage" | "flags" | "details" | "exa
 
 /** `muster rollback`. */
 export const rollbackCommand: Command = withProject(apps.rollbackCommand, {
-  usage: ["rollback --project PROJECT [--dry-run | --cancel]"],
+  usage: ["rollback --project PROJECT [--dry-run]", "rollback --project PROJECT --cancel"],
   flags: [{ name: "dry-run", summary: "with --project, only show what would go back" }],
   details: "--project undoes the last deploy of a Compose file. Only the services that it has " +
     "changed go back, with their secrets. It never goes back further. The master runs it, so " +

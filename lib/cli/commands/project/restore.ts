@@ -12,7 +12,7 @@ import { runChoice } from "../../arguments/repository_flags.ts";
 import type { CommandContext } from "../../context.ts";
 import { UsageError } from "../../exit_code.ts";
 import { counted } from "../apps/mod.ts";
-import { timeText } from "../backups/mod.ts";
+import { runTask, timeText } from "../backups/mod.ts";
 import { type ProjectCommand, type ProjectRun, runOnProject, whenIdle } from "./project_run.ts";
 import { pausedApps, planRestore, type RestoreStep } from "./restore_plan.ts";
 
@@ -43,6 +43,10 @@ export function restoreProject(
     }
     if (await shouldStartOver(command, running, choice)) {
       await command.operation.cancel(running, "hold");
+      command.session.say(
+        `The restore of the backup ${running.restore.backup} is stopped. If it has replaced any ` +
+          `data, ${project} stays paused until a restore finishes`,
+      );
       return await restore(await whenIdle(command), choice);
     }
     await command.operation.attach(running);
@@ -59,7 +63,7 @@ function endedLine({ steps, endedAt }: OperationView, subject: RestoreSubject): 
 
 /** A repeated `--at 3h` may mean another backup by now, so only `--backup` starts over. */
 async function shouldStartOver(
-  { args, context, project }: ProjectCommand,
+  { args, context, project, session }: ProjectCommand,
   { restore: { backup, at } }: Running,
   choice: RunChoice,
 ): Promise<boolean> {
@@ -69,6 +73,11 @@ async function shouldStartOver(
     throw new ClusterError("BAD_REQUEST", reason);
   }
   if (choice.id === undefined || choice.id === backup) return false;
+  const { runs } = await runTask(args, context, "list", {}, session.signal);
+  if (!runs.some(({ id }) => id === choice.id)) {
+    const reason = `There is no backup ${choice.id}. The restore of the backup ${backup} goes on`;
+    throw new ClusterError("BAD_REQUEST", reason);
+  }
   await confirm(args, context, `stop the restore of ${project} from the backup ${backup}`);
   return true;
 }

@@ -16,6 +16,9 @@ export function canBeCut(type: Action["type"]): boolean {
   return !UNCUT.includes(type);
 }
 
+/** The operation was canceled before the step had changed anything. */
+export class NotBegun extends Error {}
+
 /** Carries out a step. That is safe to repeat, wherever an earlier attempt has stopped. */
 export async function perform(session: StepSession, action: Action): Promise<void> {
   const { app } = session.step;
@@ -54,6 +57,12 @@ async function rollOut(
 ): Promise<void> {
   const { index, step: { app }, operation: { number, by: { user } } } = session;
   const author = { requestId: `${number}-${index}`, ...user !== null && { user } };
+  if (session.operation.canceled && session.step.rollout === undefined) {
+    const { apps } = session.dependencies;
+    await apps.onMaster();
+    const rollouts = apps.records.get(app)?.rollouts ?? [];
+    if (!rollouts.some(({ id }) => id === author.requestId)) throw new NotBegun();
+  }
   const rollout = session.step.rollout ?? (await session.ask({ ...request, ...author })).number;
   await session.save({ rollout });
   let view = await session.ask({ op: "follow", app, rollout });

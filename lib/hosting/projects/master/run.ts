@@ -9,7 +9,7 @@ import {
 } from "../limits.ts";
 import type { OperationRecord, StepRecord } from "../operation_table.ts";
 import { type Action, isRestoring } from "../protocol/mod.ts";
-import { canBeCut, perform } from "./actions.ts";
+import { canBeCut, NotBegun, perform } from "./actions.ts";
 import { changeRecord, endPauses, isHalfRestored } from "./pauses.ts";
 import { type MasterDependencies, StepSession } from "./step_session.ts";
 import { keepUploads } from "./uploads.ts";
@@ -99,7 +99,9 @@ export class OperationRun {
     const outcome = await this.#attempt(session).then(
       (): Partial<StepRecord> => ({ state: "done", error: null }),
       (error): Partial<StepRecord> =>
-        signal.aborted ? { state: "pending" } : { state: "failed", error: errorData(error) },
+        signal.aborted || error instanceof NotBegun
+          ? { state: "pending" }
+          : { state: "failed", error: errorData(error) },
     );
     this.activity = undefined;
     await this.#write(outcome, index).catch(() => {});
@@ -112,7 +114,7 @@ export class OperationRun {
     let giveUpAt: Millis | undefined;
     const shouldRetry = (thrown: unknown): boolean => {
       const error = ClusterError.from(thrown);
-      if (error.code === "ROLLOUT_FAILED") return false;
+      if (error.code === "ROLLOUT_FAILED" || thrown instanceof NotBegun) return false;
       giveUpAt ??= clock.now() + STEP_RETRY_MS;
       if (clock.now() < (error.retryable ? giveUpAt : this.#unsettledUntil)) {
         session.say(`Trying again after: ${error.message}`);
@@ -136,11 +138,13 @@ export class OperationRun {
     const { apps, node: { ports: { clock } } } = this.#dependencies;
     const { driver } = await apps.onMaster();
     const { project, steps, needs, restore, canceled } = this.#operation;
-    const isRestored = restore !== undefined &&
+    const mayServe = canceled?.halfRestored === "serve" ||
       steps.every((step) => !isRestoring(step) || step.state === "done");
-    await endPauses(driver, project, isRestored || canceled?.halfRestored === "serve");
+    // Only a restore, which needs an admin, may end the pause of a restore.
+    await endPauses(driver, project, restore !== undefined && mayServe);
     for (const [app, wanted] of Object.entries(needs)) {
-      if (apps.records.get(app)?.project !== project) continue;
+      const isUnfinished = steps.some((step) => step.app === app && step.state !== "done");
+      if (isUnfinished || apps.records.get(app)?.project !== project) continue;
       await changeRecord(driver, project, app, (record) => ({ ...record, needs: wanted }));
     }
     await this.#write({ endedAt: Math.floor(clock.wallTime()) });

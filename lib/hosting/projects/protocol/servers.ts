@@ -3,6 +3,9 @@
  * passwords out of the table of operations. And a deploy token, which has no right to a server, can
  * compare them with its file.
  */
+import { APPLIED_SECRET, WANTED_SECRET } from "../../secrets/mod.ts";
+
+export { APPLIED_SECRET, WANTED_SECRET };
 
 /** What a Compose file can change about a server. */
 export interface ServerSettings {
@@ -20,10 +23,6 @@ export interface ServerSettings {
   readonly settings: Readonly<Record<string, string>>;
 }
 
-/** The secret with the settings that the server has. */
-export const APPLIED_SECRET = "REPLICATED_SERVER";
-/** The secret with those that it is to get. */
-export const WANTED_SECRET = "REPLICATED_WANTED";
 /** The secret with the password alone. Its age tells a rollback when that last changed. */
 export const PASSWORD_SECRET = "REPLICATED_PASSWORD";
 

@@ -3,7 +3,7 @@
  * and the cluster's replies are fakes.
  */
 import { assertMatch } from "@std/assert";
-import { awaitCopies } from "../../../../lib/cli/commands/apps/copies.ts";
+import { awaitCopies } from "../../../../lib/hosting/procedures/mod.ts";
 
 const HOUR_MS = 3_600_000;
 
@@ -43,10 +43,9 @@ async function outcomeOf(
       volumes: [{ problem, replication: { wanted: 3, copies, warnings: [], phase } }],
     };
   };
-  const session = { ask, say() {} };
-  const context = { output: {}, ports: () => ({ clock: { now: () => now, setTimer } }) };
+  const session = { ask, say() {}, clock: { now: () => now, setTimer } };
   const options = { endAt, needed: "n3" };
-  const outcome = await awaitCopies(session as never, context as never, "db", options)
+  const outcome = await awaitCopies(session as never, "db", options)
     .then(() => "done", (error) => error.message);
   return `${now / 1_000} s: ${outcome}`;
 }

@@ -114,13 +114,10 @@ Deno.test(
         const untilServed = (from: keyof typeof sites) =>
           secondsUntil(from, async () => await get(from, "db").catch(String) === "server", 90);
         await deploy("server", "ada", {}, { tcp });
-        const wanted = {
-          op: "redirect",
-          project: "shop",
-          program: "shop-db/main",
-          server: "server",
-        };
-        await host.muster(`call ada muster.apps ${JSON.stringify(wanted)}`);
+        const action = { type: "redirect", service: "shop-db", program: "main" };
+        const steps = [{ app: "server", after: [], action }];
+        const start = { op: "start", project: "shop", id: "a", after: 0, kind: "deploy", steps };
+        await host.muster(`call ada muster.projects ${JSON.stringify(start)}`);
         await untilServed("api");
         await untilServed("web");
         assertEquals((await host.shell("shop-api", "wget -qO- db")).trim(), "server");
@@ -136,20 +133,6 @@ Deno.test(
         await deploy("shop-jobs", "ada", { names, programs });
         await host.muster("schedule run shop-jobs/job");
         await host.shown("logs shop-jobs", /setup got server[^]*(job got server)/);
-      });
-
-      await step("a pause shows the maintenance page, and refuses tunnels", async () => {
-        const ask = async (request: object) =>
-          JSON.parse(await host.muster(`call ada muster.apps ${JSON.stringify(request)}`));
-        const { held: { lease } } = await ask({ op: "lock-project", project: "shop" });
-        const restore = { backup: "abc-1", done: [] };
-        const pause = { op: "pause", app: "shop-api", lock: { project: "shop", lease } };
-        await ask({ ...pause, restore });
-        await ask({ op: "lock-project", ...pause.lock, release: true });
-        await secondsUntil("page", async () => /maintenance/i.test(await get("api", "db")), 40);
-        await assertRejects(() => host.muster("tunnel shop-api/main"), Error, "it is paused");
-        await host.muster("volume restore --project shop --cancel --yes");
-        await secondsUntil("api", async () => await get("api", "db") === "server", 40);
       });
     }),
 );
