@@ -446,10 +446,11 @@ export class Apps implements Part {
 
   async #mayRead(id: NodeId, app: string): Promise<boolean> {
     const driver = await this.#driver.begin();
-    // An operation's uploads are read before their applications have records.
-    if (driver.roster.isTrusted(id)) return true;
-    const record = (await driver.read()).get(app);
     const host = driver.roster.host(id);
+    // A project's uploads are read before their applications have records, also by the master,
+    // which need not accept deploys.
+    if (id === this.#node.id || host?.isTrusted) return true;
+    const record = (await driver.read()).get(app);
     return record !== undefined && host !== undefined && isAdmitted(record, host);
   }
 }
