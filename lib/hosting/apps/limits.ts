@@ -4,7 +4,7 @@
 export const APPS = 500;
 /** Bytes of all records when a deploy starts: five releases of each Compose service. */
 export const APP_TABLE_BYTES = 16_000_000;
-/** The same with the etcd backend, which stores them in one value, of at most 1.5 MiB. */
+/** Bytes of those with the etcd backend, which stores them in one value, of at most 1.5 MiB. */
 export const SMALL_TABLE_BYTES = 1_000_000;
 /** Bytes of those that the live releases leave free: enough for the largest new release. */
 export const NEW_RELEASE_BYTES = 100_000;

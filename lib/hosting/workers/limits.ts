@@ -1,6 +1,6 @@
 /** Limits of supervised programs, each with its unit and reason. */
 
-/** Programs in one `services.json`. */
+/** Programs in one `services.json`: more than one application needs. */
 export const PROGRAMS = 64;
 /** Programs per node: two for each application that a cluster may have, and one for each port. */
 export const NODE_PROGRAMS = 1_000;

@@ -9,6 +9,6 @@ export const SLOW_SURVEY_MS = 60_000;
 /** Milliseconds for which a request keeps the watch awake: longer than between two scrapes. */
 export const AWAKE_MS = 120_000;
 /** Milliseconds for a member's answer, so that a silent one does not delay the next survey. */
-export const MEMBER_CALL_MS = 3_000;
+export const SURVEY_CALL_MS = 3_000;
 /** Milliseconds for the master's memory, after which a member still has time to send its copy. */
 export const MEMORY_CALL_MS = 1_000;

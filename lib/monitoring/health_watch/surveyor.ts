@@ -15,7 +15,7 @@ import {
   takeSnapshot,
 } from "../health/mod.ts";
 import type { HealthTable, HealthWrite } from "./health_table.ts";
-import { MEMBER_CALL_MS } from "./limits.ts";
+import { SURVEY_CALL_MS } from "./limits.ts";
 
 /** What a survey on the master works with. */
 export interface SurveyParts {
@@ -79,11 +79,11 @@ export class Surveyor {
   #access(): SurveyAccess {
     const { node: { id }, members, rpc, consensus } = this.#parts;
     const client: SurveyAccess["client"] = {
-      call: ({ node = id, service, body = null, timeoutMs = MEMBER_CALL_MS }) =>
+      call: ({ node = id, service, body = null, timeoutMs = SURVEY_CALL_MS }) =>
         rpc.client.call(node, { service, body, timeoutMs, signal: this.#over }),
     };
     return {
-      timeoutMs: MEMBER_CALL_MS,
+      timeoutMs: SURVEY_CALL_MS,
       client,
       async ask({ type }) {
         if (type === "members") return { ...members.all() };

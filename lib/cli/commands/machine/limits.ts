@@ -14,7 +14,7 @@ export const MACHINE_TRANSFER_MS = 3_600_000;
 export const MACHINE_START_MS = 120_000;
 /** Milliseconds after the first line on a host's images. Each further pause is twice as long. */
 export const MACHINE_PROGRESS_MS = 30_000;
-/** The longest of those pauses, so that a long transfer still shows movement. */
+/** Milliseconds of the longest such pause, so that a long transfer still shows movement. */
 export const MACHINE_PROGRESS_MAX_MS = 300_000;
 /** Milliseconds for a drain, a boot or the catching up after it: firmware can take ten minutes. */
 export const MACHINE_BOOT_MS = 900_000;

@@ -49,6 +49,6 @@ export const MESSAGE_ITEMS = 10;
 /** Consequences that a message lists under each problem: `muster status` shows the rest. */
 export const ITEM_EFFECTS = 5;
 /** Characters of one line in a message, so that a problem with its effects fits any channel. */
-export const LINE_CHARACTERS = 240;
+export const ALERT_LINE_CHARACTERS = 240;
 /** Messages that wait for failing channels. The oldest is dropped first. */
 export const OUTBOX_MESSAGES = 16;

@@ -1,7 +1,7 @@
 /** The contents of an alert message, before it is formatted for a channel such as Slack or mail. */
 import { firstWords } from "../../../base/core/mod.ts";
 import type { Finding, Severity, Subject } from "../../health/mod.ts";
-import { ITEM_EFFECTS, LINE_CHARACTERS } from "./limits.ts";
+import { ALERT_LINE_CHARACTERS, ITEM_EFFECTS } from "./limits.ts";
 
 /** What a message says about one problem or event. */
 export interface Item {
@@ -91,6 +91,6 @@ export function isCritical({ severity }: Pick<Finding, "severity">): boolean {
 }
 
 /** Cuts a line to a length. */
-export function shortened(line: string, characters: number = LINE_CHARACTERS): string {
+export function shortened(line: string, characters: number = ALERT_LINE_CHARACTERS): string {
   return firstWords(line, characters);
 }

@@ -3,7 +3,12 @@ import { deliver, DeliveryError } from "../channels/mod.ts";
 import type { AlertsDependencies } from "../dependencies.ts";
 import type { AlertBatch, Message, Outbox } from "../ledger/mod.ts";
 import { alertMarks } from "./alert_marks.ts";
-import { FIRST_RETRY_MS, LONGEST_PAUSE_MS, LONGEST_RETRY_MS, MESSAGE_GAP_MS } from "./limits.ts";
+import {
+  ALERT_FIRST_RETRY_MS,
+  ALERT_LONGEST_RETRY_MS,
+  LONGEST_PAUSE_MS,
+  MESSAGE_GAP_MS,
+} from "./limits.ts";
 import { isHeartbeat, type StoredChannel, storedChannels } from "./stored_channels.ts";
 
 /**
@@ -113,7 +118,7 @@ export class Courier {
       this.#loops.set(name, pause);
       const error = await this.attempt(stored, message);
       const pauseMs = error === undefined ? MESSAGE_GAP_MS : Math.max(
-        backoffMs(FIRST_RETRY_MS, LONGEST_RETRY_MS, failures),
+        backoffMs(ALERT_FIRST_RETRY_MS, ALERT_LONGEST_RETRY_MS, failures),
         Math.min(error.retryAfterMs, LONGEST_PAUSE_MS),
       );
       failures = error === undefined ? 0 : failures + 1;

@@ -11,9 +11,9 @@ export const HEARTBEAT_MS = 60_000;
 /** Milliseconds between messages to one channel: Slack allows one a second. */
 export const MESSAGE_GAP_MS = 1_000;
 /** Milliseconds before the first retry: ntfy allows one request in five seconds. */
-export const FIRST_RETRY_MS = 5_000;
+export const ALERT_FIRST_RETRY_MS = 5_000;
 /** Milliseconds at which retry backoff is capped, so a recovered channel waits no longer. */
-export const LONGEST_RETRY_MS = 300_000;
+export const ALERT_LONGEST_RETRY_MS = 300_000;
 /** Milliseconds of the longest `Retry-After` that is obeyed, since it may be wrong. */
 export const LONGEST_PAUSE_MS = 3_600_000;
 /** Channels of a cluster: each gets every message. */
