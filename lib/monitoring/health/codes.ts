@@ -20,7 +20,8 @@ export interface CodeTraits {
   readonly isUrgent?: true;
 }
 
-const TRAITS = {
+/** The traits of each code as written, from which `ProblemCode` is derived. */
+export const TRAITS = {
   NO_MASTER: { severity: "critical", rules: ["NoMaster"] },
   CLUSTER_HELD: { severity: "warning" },
   NOT_CHECKED: { severity: "warning" },

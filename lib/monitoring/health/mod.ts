@@ -30,7 +30,7 @@
 export { faultsOfApp } from "./app_rules.ts";
 export { assess } from "./assess.ts";
 export { UNSECURED_BACKUPS } from "./backup_rules.ts";
-export { isUrgentCode, type ProblemCode } from "./codes.ts";
+export { isUrgentCode, type ProblemCode, type TRAITS } from "./codes.ts";
 export * from "./gather.ts";
 export * from "./memory.ts";
 export * from "./problem.ts";
