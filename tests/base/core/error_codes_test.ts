@@ -1,5 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import { CODES } from "../../../lib/base/core/mod.ts";
+import { PROBLEM_CODES } from "../../../lib/monitoring/health/codes.ts";
 
 const TOP = new URL("../../../", import.meta.url);
 const read = (path: string) => Deno.readTextFileSync(new URL(path, TOP));
@@ -27,7 +28,8 @@ Deno.test("every code of an error, a warning or an aborted transaction is listed
   const isListed = ({ path, code }: { path: string; code: string }) =>
     code in CODES || warnings.includes(`\`${code}\``) ||
     (path.startsWith("lib/messaging/transactions/") && reasons.includes(`\`${code}\``)) ||
-    (/^lib\/monitoring\/(problems|alerts)\//.test(path) && problems.includes(`\`${code}\``)) ||
+    (path.startsWith("lib/monitoring/health/") && code in PROBLEM_CODES) ||
+    (path.startsWith("lib/monitoring/alerts/") && problems.includes(`\`${code}\``)) ||
     (/^lib\/(cli|hosting\/apps)\//.test(path) && advice.includes(`| \`${code}\``)) ||
     // These imitate the runtime's errors, and are translated before they reach a user.
     (/^lib\/(base\/(io|simulation)|hosting\/web\/(peers|transport)|cli\/ssh)\//.test(path) &&
