@@ -1,6 +1,7 @@
 // Holders and standbys whose disks fail, and the rounds that a standby keeps.
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import type { Store } from "../../../../lib/base/core/mod.ts";
+import { ROUND_INTERVAL_MS } from "../../../../lib/hosting/apps/standby/limits.ts";
 import type { Health } from "../../../../lib/monitoring/health/mod.ts";
 import { MountedDisk } from "../../../support/simulation/sim_disk.ts";
 import { assertRun, inject } from "../deploy_world.ts";
@@ -120,7 +121,8 @@ Deno.test("an emptied volume alerts once, and only its kept rounds expire", asyn
   for (const id of [idAgo(9), `${idAgo(8)}-emptied`, first, `${idAgo(0.001)}-emptied`]) {
     standbyDisk.put(`/data2/volumes/shop/files.previous-${id}/data/count`, "1");
   }
-  await machines.pass(12_000);
+  // A round prunes only if a full interval has passed since the last that did, so one may skip it.
+  await machines.pass(2 * ROUND_INTERVAL_MS + 2_000);
   assertEquals(await previous(world), ["node2 emptied", "node2 emptied", "node2"]);
   const list: Health = JSON.parse(await world.succeed("status", "--json")).attention;
   assertEquals(list.events.map(({ id }) => id), [`VOLUME_EMPTIED:shop/files:${first}`]);
