@@ -28,7 +28,7 @@ Deno.test("a deploy reads PowerShell's .musterignore, and refuses one in two enc
       return (await LocalFiles.open(directory, context)).pack(new AbortController().signal);
     };
     const { entries } = await pack(appended("", "\ufeffdist\r\nkey.pem\r\n"));
-    assertEquals(entries.map(([path]) => path), [".musterignore", "services.json"]);
+    assertEquals(entries.map(([path]) => path), [".musterignore"]);
     await assertRejects(
       () => pack(appended("dist\n", "key.pem\r\n")),
       ClusterError,

@@ -144,7 +144,7 @@ Deno.test("a data store is not advised to run twice", () => {
   assertNotMatch(text, /cache.*replicas: 2/);
 });
 
-Deno.test("the pause of a move includes the restart for a new release", () => {
+Deno.test("a changed client starts its new release within the pause of a move", () => {
   const db = {
     image: "postgres:17",
     environment: { POSTGRES_PASSWORD: "x" },
@@ -155,6 +155,6 @@ Deno.test("the pause of a move includes the restart for a new release", () => {
   assertMatch(planOf(example, { web: { isUnchanged: true } }).text, /^.* 42s: .* pg-shop-db\n/);
   assertMatch(
     planOf(example, {}).text,
-    /^.* (72s|1m.*): .*, and a new release then restarts web\n/,
+    /^.* 42s: .* pg-shop-db, and then start; web with the new release\n/,
   );
 });

@@ -104,7 +104,7 @@ Deno.test("a deploy waits for a replica through its image's start period", () =>
   const obstacleAfter = (waitedMs: number) =>
     replicaObstacle(
       { rollouts: [], releases: [release], placements } as never,
-      { kind: "deploy", to: { release: 1 }, members } as never,
+      { kind: "deploy", from: null, to: { release: 1 }, members } as never,
       { waitedMs, member: () => ({ tags: {}, isPresent: true, report: undefined }) },
     )?.type;
   assertEquals([350_000, 500_000].map(obstacleAfter), ["wait", "unproven"]);

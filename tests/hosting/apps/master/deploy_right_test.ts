@@ -9,6 +9,7 @@ import {
 } from "../../../../lib/hosting/apps/protocol/mod.ts";
 import type { Json, JsonObject, Need } from "../../../../lib/base/core/mod.ts";
 import { BUILT_IN_ROLES, RuleRights } from "../../../../lib/cluster/security/rules/mod.ts";
+import { ClusterVersion } from "../../../../lib/cluster/state/mod.ts";
 import { accessFault } from "../../../../lib/base/transport/mod.ts";
 import { allowFault } from "../../../../lib/hosting/workers/configuration/values.ts";
 import { SERVING_SERVICE } from "../../../../lib/hosting/workers/mod.ts";
@@ -67,9 +68,8 @@ Deno.test("deploy:APP changes only its application, and no --join machine or pro
     assertEquals(["shop", "blog"].filter((app) => allows(needs(app))).join(), OPERATIONS[op], op);
     const isView = OPERATIONS[op] === "shop,blog";
     assertEquals(accessFault(joined, "member", needs("shop")) === undefined, isView, op);
-    const isForOperators = isView || op === "lock-project";
     const operator = [...BUILT_IN_ROLES["client"]!, "operate"];
-    assertEquals(allows(needs("shop"), operator), isForOperators, op);
+    assertEquals(allows(needs("shop"), operator), isView, op);
     if (op !== "plan" && op !== "deploy") continue;
     assert(!allows(needs("shop", { approve: ["node3"] })));
     assert(!allows(needs("shop", { application: {} })));
@@ -208,6 +208,11 @@ Deno.test("a token's deploy deletes no other application's release to make room"
   using world = await DeployWorld.of([ISOLATES]);
   const ci = await shellOf(world, "deploy:shop");
   assertRun(await world.deploy({ version: "v1" }), 0);
+  // Before cluster version 9 the table has only 1 MB, which a few releases fill.
+  const known = Object.getOwnPropertyDescriptor(ClusterVersion.prototype, "known")!;
+  Object.defineProperty(ClusterVersion.prototype, "known", { get: () => 8 });
+  using restore = new DisposableStack();
+  restore.defer(() => Object.defineProperty(ClusterVersion.prototype, "known", known));
   const env = { A: "a".repeat(62_000) };
   for (let count = 0; count < 3 * KEPT_RELEASES; count++) {
     assertRun(await world.deploy({ version: `${count}` }, { name: `other${count % 3}`, env }), 0);
