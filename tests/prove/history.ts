@@ -123,7 +123,8 @@ async function checkOverview(page: Page, link: string): Promise<void> {
   console.log(rows.join("\n"));
   const once = [
     /Deploy of shop release 1/,
-    /shop\/web answered every request with a 5xx/,
+    /shop\/web went down/,
+    /shop\/web recovered after/,
     new RegExp(`n${master} went down`),
     new RegExp(`alert\\s+n${master} .*n\\d, n\\d`),
     new RegExp(`Resolved: n${master} `),
