@@ -121,12 +121,18 @@ export class WebWorkers {
    * Opens a route with other rules beside the current one, without workers. Disposing of the result
    * closes it again, unless it was committed. The caller must `hold` the port until then.
    *
-   * @throws as `WebProxy.open`, or if the site `mustBeClosed` and its workers are not.
+   * @throws as `WebProxy.open`, or in a trial (`mustBeClosed`) if its workers are exposed, or would
+   * no longer pass their check.
    */
   async prepareSite(site: WebSite, mustBeClosed: boolean): Promise<AsyncDisposable> {
     const program = { ...this.#program, ...site };
     if (mustBeClosed && this.exposedAt !== undefined && isGuarded(site.http)) {
       throw new Error(`"${program.name}" ${exposureText(this.exposedAt)}`);
+    }
+    // The health check sends the site's host name, which the workers may refuse.
+    const failure = mustBeClosed ? await this.checkAll(site.http) : undefined;
+    if (failure !== undefined && await this.checkAll() === undefined) {
+      throw new Error(`"${program.name}" fails its check with the new settings: ${failure.reason}`);
     }
     this.#coming = { program, route: this.#route && await this.#openRoute(program, "unused") };
     return {
@@ -191,18 +197,24 @@ export class WebWorkers {
   }
 
   /** Checks all workers in the rotation now. Resolves with one that fails, if any. */
-  async checkAll(): Promise<{ worker: WorkerNumber; reason: string } | undefined> {
+  async checkAll(
+    http?: HttpOptions,
+  ): Promise<{ worker: WorkerNumber; reason: string } | undefined> {
     const routed = [...this.#ports].filter(([, port]) => this.#routed.has(port));
     const failures = await Promise.all(routed.map(async ([worker, port]) => {
-      const reason = await this.#check(worker, port);
+      const reason = await this.#check(worker, port, http);
       return reason === undefined ? undefined : { worker, reason };
     }));
     return failures.find((failure) => failure !== undefined);
   }
 
-  async #check(worker: WorkerNumber, port: number): Promise<string | undefined> {
+  async #check(
+    worker: WorkerNumber,
+    port: number,
+    http = this.#program.http,
+  ): Promise<string | undefined> {
     const { check } = await this.#host.ports();
-    const { http, checkListening } = this.#program;
+    const { checkListening } = this.#program;
     if (this.#program.static) return undefined;
     const unreachable = checkListening && await checkListening(worker);
     return unreachable ?? await check(port, http);

@@ -12,9 +12,10 @@ import { ProcessCluster } from "../../../support/process_cluster.ts";
 import { Load } from "../../../support/web_load.ts";
 import { test } from "../../../support/web/local_proxy.ts";
 
-/** It answers with its process id, once the request's body has ended. */
+/** It answers with its process id, once the request's body has ended. It refuses one host name. */
 const SERVER = `Deno.serve({ hostname: "127.0.0.1", port: +Deno.env.get("PORT") },
-  async (request) => new Response(await request.text() + Deno.pid))`;
+  async (request) => new Response(await request.text() + Deno.pid,
+    { status: request.headers.get("host") === "other.example.com" ? 400 : 200 }))`;
 const HOST = "shop.example.com";
 const NODES = [1, 2, 3];
 
@@ -39,7 +40,7 @@ test("a site's rules change on every member, and its processes stay", () =>
     };
     const deploy = (http: object, { queue = "mail", code = 0 } = {}) => {
       const common = { on: { web: "true" }, minHealthyMs: 0, drainTimeoutMs: 1 };
-      const site = { port, hosts: [HOST], forward: true, shutdownDelayMs: 0, ...http };
+      const site = { port, hosts: [HOST], health: "/", forward: true, shutdownDelayMs: 0, ...http };
       const programs = {
         web: { ...common, command: [Deno.execPath(), "eval", SERVER], http: site },
         worker: { ...common, command: ["sleep", "999"], protocol: "none", env: { QUEUE: queue } },
@@ -111,9 +112,13 @@ test("a site's rules change on every member, and its processes stay", () =>
     assertEquals(await pidsOf("web"), web);
     assertEquals(Deno.readTextFileSync(`${folder}/installs`), "\n".repeat(NODES.length));
 
+    const refused = await deploy({ hosts: ["other.example.com"] }, { queue: "fax", code: 1 });
+    assertMatch(refused, /fails its check with the new settings: .* answered 400/);
+    assertEquals(await answers(), NODES.map(() => "200 new"));
+
     await cluster.leave(third);
     const closed = { allowFrom: ["10.0.0.0/8"] };
-    for (const last of ["release 5 is live", "nothing has changed"]) {
+    for (const last of ["release 6 is live", "nothing has changed"]) {
       const output = await deploy(closed, { queue: "fax", code: 1 });
       assertStringIncludes(output, "The new access rule does not hold on n3");
       assertStringIncludes(output, last);
