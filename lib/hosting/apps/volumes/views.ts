@@ -151,11 +151,13 @@ function replicationOf(
     }
     const mayRecover = copies.some(({ role }) => role === "standby" || role === "primary");
     // A copy that has stopped for any reason other than `muster stop` has a note.
-    const isStopped = copies.some(({ role, note }) => role === "stopped" && note === undefined);
-    if (live && isStopped && !mayRecover) {
+    const idle = copies.filter(({ role, note }) => role === "stopped" && note === undefined);
+    if (live && idle.length > 0 && !mayRecover) {
       const server = programsOf(live).find(({ plan }) => plan.tcp?.primary !== undefined);
       const problem = `it is stopped: run muster start ${record.name}/${server?.plan.name}`;
-      return { replication: { ...replication, phase: "stopped" }, problem };
+      // If only some were stopped, the loss of the others is an outage.
+      const isIntended = idle.length === copies.length;
+      return { replication: { ...replication, ...isIntended && { phase: "stopped" } }, problem };
     }
     if (hasBegun || copies.length === 0) {
       const wait = mayRecover ? " Wait a minute: that is normal during a failover or restart." : "";

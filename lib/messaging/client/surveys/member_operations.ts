@@ -186,10 +186,12 @@ function instancesFor(
 ): readonly MemberProgram[] {
   const { name, worker } = splitWorker(program);
   const instances = programsNamed(found, name, node);
-  const hasOthers = worker !== undefined &&
-    instances.some(({ workers }) => workers.some((each) => each.worker !== worker));
+  // Each member numbers its own workers, so one name may stand for several.
+  const hasOthers = worker !== undefined && (instances.length > 1 ||
+    instances.some(({ workers }) => workers.some((each) => each.worker !== worker)));
   if (!hasOthers || (op !== "stop" && op !== "restart")) return instances;
-  const reason = `Cannot ${op} one of several workers: muster ${op} ${name} applies to all of them`;
+  const reason =
+    `Cannot ${op} one of several workers: muster ${op} ${name} applies to all of them, and with --node to those of one member`;
   throw new ClusterError("BAD_REQUEST", reason);
 }
 
