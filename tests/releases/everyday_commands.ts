@@ -23,7 +23,10 @@ export function writeShop(site: VersionedCluster, version: string): string {
 async function monitoring(muster: Operator): Promise<void> {
   await muster.ok("members --all --state alive", /alan/);
   await muster.ok("health --wait --may-fail 1 --copies --timeout 60s");
-  await muster.says("status --verbose", /Last complete backup/);
+  await muster.says(
+    "status --verbose",
+    /^(?![^]*Cannot check applications)[^]*Last complete backup/,
+  );
   await muster.ok("status --cluster --json", /"0\.\d+\.\d+"/);
   await muster.ok("status");
   await muster.ok("top --once", /grace/);

@@ -54,3 +54,24 @@ export function withVersionMarks<Stored extends Application>(application: Stored
 
 /** The applications that a master and a member of 0.8.0 can have. */
 export const PREVIOUS_APPS = 64;
+
+interface Described {
+  readonly notes: readonly string[];
+  readonly failedRollouts?: readonly { readonly kind: string; readonly isCanceled: boolean }[];
+}
+
+/**
+ * An application's view with the `problems` that 0.8.0 takes from the master. Without that field,
+ * its `status` and its console check no application.
+ *
+ * @internal
+ */
+export function withProblems<View extends Described>(view: View): View {
+  const rollouts = (view.failedRollouts ?? []).map(({ kind, isCanceled }) => ({
+    kind: "rollout",
+    level: isCanceled ? "doubtful" : "bad",
+    message: `a rollout (${kind}) ${isCanceled ? "was canceled" : "has failed"}`,
+  }));
+  const notes = view.notes.map((message) => ({ kind: "note", level: "doubtful", message }));
+  return { ...view, problems: [...rollouts, ...notes] };
+}

@@ -25,6 +25,7 @@ export {
   PROJECTS_NEED_COMMAND,
   PROJECTS_NEED_UPGRADE,
   REFUSES_REFERENCES,
+  withProblems,
   withVersionMarks,
 } from "./deploys.ts";
 export { ISOLATES_BY_DEFAULT } from "./isolation.ts";

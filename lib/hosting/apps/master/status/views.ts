@@ -42,6 +42,7 @@ import type { Json } from "../../../../base/core/mod.ts";
 import { sitePrefix } from "../../../routes/mod.ts";
 import type { SecretVersions } from "../../../secrets/mod.ts";
 import { bindWarnings, forwardNotes, sharedHosts, siblingsView } from "../checks/mod.ts";
+import { withProblems } from "../../../../base/previous_release/mod.ts";
 import { imageView } from "./images.ts";
 import { awaitsHosts } from "../../first_host.ts";
 import { appOfProgram, redirectOf } from "../../redirects.ts";
@@ -149,7 +150,7 @@ export function appView(
     .map(({ id, name }) => ({ id, name }));
   const serves = all.flatMap((other) => redirectOf(other) ?? [])
     .filter(({ target }) => appOfProgram(target) === name).map(({ program }) => program);
-  return {
+  return withProblems<AppView>({
     name,
     ...record.project && { project: record.project },
     ...record.needs && { needs: record.needs },
@@ -172,7 +173,7 @@ export function appView(
     ...cron.length > 0 && { cron },
     ...volumes.length > 0 && { volumes },
     ...certificates.length > 0 && { certificates },
-  };
+  });
 }
 
 /** A failure counts until a later rollout succeeds. New secrets do not fix a failed deploy. */
@@ -207,7 +208,7 @@ export function pausedView(view: AppView, pause: Pause, isProgressing: boolean):
 /** One note takes the place of all that is wrong only because the application may not run. */
 function idleView(view: AppView, summary: string, message: string): AppView {
   const { members, cron, placement } = view;
-  return {
+  return withProblems<AppView>({
     ...view,
     members: members.map((each) => each.state === "behind" ? { ...each, state: "current" } : each),
     ...cron && { cron: cron.map(({ problem: _problem, ...each }) => each) },
@@ -224,7 +225,7 @@ function idleView(view: AppView, summary: string, message: string): AppView {
     })),
     risks: [],
     notes: [message],
-  };
+  });
 }
 
 /** Leaves out what would make a list of all applications grow quadratically. */
