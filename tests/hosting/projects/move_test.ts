@@ -1,5 +1,5 @@
 /** A server replaces a project's database, on a simulated cluster whose clients write all along. */
-import { assert, assertEquals, assertRejects, assertThrows, assertMatch } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import { endPause, pauseApps } from "../../../lib/hosting/projects/master/pauses.ts";
 import { Backups } from "../../../lib/hosting/backups/mod.ts";
 import { Agent } from "../../../lib/hosting/apps/agent/agent.ts";
