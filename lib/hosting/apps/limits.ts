@@ -8,7 +8,9 @@ export const APP_TABLE_BYTES = 16_000_000;
 export const SMALL_TABLE_BYTES = 1_000_000;
 /** Bytes of those that the live releases leave free: enough for the largest new release. */
 export const NEW_RELEASE_BYTES = 100_000;
-/** Bytes of assignments in one reply to a member: with the stamp and the names, they fit a frame. */
+/**
+ * Bytes of assignments in one reply to a member: with the stamp and the names, they fit a frame.
+ */
 export const SYNC_PAGE_BYTES = 786_432;
 /** Bytes that a deploy leaves free for its rollout: the members, and three times the output. */
 export const ROLLOUT_BYTES = 32_768;
@@ -93,7 +95,9 @@ export const QUEUE_SURVEY_MS = 5_000;
 export const CRON_SWEEP_MS = 60_000;
 /** Cron queues of an application without `admin`: those of a previous, live and new release. */
 export const CRON_QUEUES = 192;
-/** Programs that a token without `admin` may add to its grant: a quarter of what a file may have. */
+/**
+ * Programs that a token without `admin` may add to its grant: a quarter of what a file may have.
+ */
 export const UNGRANTED_PROGRAMS = 16;
 /** Lost secrets that one note names: about two lines. */
 export const NAMED_SECRETS = 10;

@@ -345,7 +345,9 @@ export function baseOf({ base, number }: Pick<ReleaseContents, "base" | "number"
   return base ?? number;
 }
 
-/** What a member keeps of a release: the indexes under its number, and the directory of its base. */
+/**
+ * What a member keeps of a release: the indexes under its number, and the directory of its base.
+ */
 export function partsOf(
   { number, base, files }: ReleaseContents,
 ): Pick<ReleaseContents, "number" | "files">[] {

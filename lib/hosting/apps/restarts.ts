@@ -81,7 +81,7 @@ export function keptPrograms(from?: PinnedRelease, to?: PinnedRelease): string[]
   }).map(({ plan }) => plan.name);
 }
 
-/** Those of them that need no trial where they start anew, since they may run on the same members. */
+/** The kept programs whose `on` is unchanged. They need no trial when they start again. */
 export function provenPrograms(from?: PinnedRelease, to?: PinnedRelease): string[] {
   const tagsOf = (pinned: PinnedRelease | undefined, name: string) =>
     (pinned?.release.application.programs[name]?.["on"] ?? {}) as Json;

@@ -4,7 +4,7 @@
  *
  * | owns                                         | file           |
  * |----------------------------------------------|----------------|
- * | what a procedure needs of whoever runs it    | `session.ts`   |
+ * | what a procedure needs from its caller       | `session.ts`   |
  * | waiting for an application's programs        | `programs.ts`  |
  * | waiting for the copies of a volume           | `copies.ts`    |
  * | finding the servers of `muster postgres`     | `databases.ts` |

@@ -73,7 +73,8 @@ export interface ProgramOptions extends ServiceFeatures {
    */
   hungAfterMs?: Millis;
   /**
-   * Milliseconds that a new version must stay up for a reload to succeed. Default: for a web program or a daemon, as long as it took to start, from 10,000 to 120,000. Otherwise 0.
+   * Milliseconds that a new version must stay up for a reload to succeed. Default: for a web
+   * program or a daemon, as long as it took to start, from 10,000 to 120,000. Otherwise 0.
    */
   minHealthyMs?: Millis;
   /**
@@ -144,7 +145,9 @@ export interface ProgramPlan {
   readonly name: string;
   /** The deployed application that owns it; absent for a local program. */
   readonly app?: { readonly name: string; readonly release: number };
-  /** All that a deployed program's processes can see. While it stays the same, they keep running. */
+  /**
+   * All that a deployed program's processes can see. While it stays the same, they keep running.
+   */
   readonly identity?: Json;
   /** The executable and its arguments. */
   readonly command: readonly string[];

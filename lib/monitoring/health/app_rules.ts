@@ -70,8 +70,9 @@ export function appSymptoms(app: AppView, context: ClusterContext): Symptom[] {
 }
 
 /**
- * The problems with these codes, or all but risks, that can be told from one application's view alone, for commands that show only that. Causes on
- * members and in other applications are left out.
+ * The problems with these codes, or all but risks, that can be told from one application's view
+ * alone, for commands that show only that. Causes on members and in other applications are left
+ * out.
  */
 export function faultsOfApp(app: AppView, codes?: readonly ProblemCode[]): string[] {
   const context = { apps: [], down: [], justDown: [], programs: new Map(), ready: new Map() };

@@ -1,6 +1,6 @@
 /**
- * A cluster's health, worked out once. `status`, `top`, the console, the history, metrics and alerts
- * only render the result.
+ * A cluster's health, worked out once. `status`, `top`, the console, the history, metrics and
+ * alerts only render the result.
  *
  *     takeSnapshot ─► Snapshot ─► rules ─► symptoms ─► causes, planned work ─► Health
  *                        ▲                                                       │

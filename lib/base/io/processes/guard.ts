@@ -188,7 +188,9 @@ in_pool() { ${shellLine(pool)} "$@"; }\n`;
     return this.#stopper.tell(`[ "$niced" ] || { ${set} && niced=1; }`);
   }
 
-  /** Replaces the lease and the notice of a program without a `mark`. Throws like the constructor. */
+  /**
+   * Replaces the lease and the notice of a program without a `mark`. Throws like the constructor.
+   */
   setLease(policy: StopPolicy): Promise<void> {
     const former = this.#watchdog;
     this.#watchdog = this.#startWatchdog(policy);

@@ -184,7 +184,7 @@ export class ProjectOperation {
     return `muster ${COMMANDS[kind]} --project ${project}${contextSuffix(this.#args)}`;
   }
 
-  /** Whoever has stopped following an operation would not learn this from any rollout. */
+  /** Reports a failed step outside a rollout, which a user who has detached would miss. */
   #recall({ kind, steps, endedAt }: OperationView): void {
     const error = steps.find(({ state, rollout }) => state === "failed" && !rollout)?.error;
     if (!error) return;

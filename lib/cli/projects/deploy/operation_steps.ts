@@ -140,7 +140,8 @@ function moveOf({ name, server }: PlannedServer, type: "move" | "try-move"): Act
 
 /**
  * Whether a plan has only what an operation that has just ended was given, and all that it has left
- * undone. That one's outcome is then the command's: a failure or a one-time service is not repeated.
+ * undone. That one's outcome is then the command's: a failure or a one-time service is not
+ * repeated.
  */
 export async function isRepetition(
   deployment: Deployment,

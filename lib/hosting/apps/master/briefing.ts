@@ -1,6 +1,6 @@
 /**
- * Tells a member what has changed since its last report. A *stamp* lists a digest of each thing that
- * the member has. The member only returns it, so a new master can go on from another's.
+ * Tells a member what has changed since its last report. A *stamp* lists a digest of each thing
+ * that the member has. The member only returns it, so a new master can go on from another's.
  */
 import { createHash } from "node:crypto";
 import { type NodeId, utf8Bytes } from "../../../base/core/mod.ts";

@@ -107,7 +107,9 @@ export class OperationRun {
     await this.#write(outcome, index).catch(() => {});
   }
 
-  /** Repeats a step through an outage. Half-restored data must not be left, so that has no limit. */
+  /**
+   * Repeats a step through an outage. Half-restored data must not be left, so that has no limit.
+   */
   async #attempt(session: StepSession): Promise<void> {
     const { apps, node: { ports: { clock } } } = this.#dependencies;
     const { signal, operation: { project } } = session;

@@ -53,7 +53,9 @@ function canKeepWorkers(before: ProgramPlan, after: ProgramPlan): boolean {
   return isDeepStrictEqual(seenBy(before), seenBy(after));
 }
 
-/** A comparable string of those settings of a node's own program whose change requires new workers. */
+/**
+ * A comparable string of those settings of a node's own program whose change requires new workers.
+ */
 function essenceOf(
   { env, supervision, ...all }: ProgramPlan,
 ): string {

@@ -196,7 +196,9 @@ export class ProgramSwitches {
     }
   }
 
-  /** Does all that can fail for the programs that keep their workers, and so follow at the commit. */
+  /**
+   * Does all that can fail for the programs that keep their workers, and so follow at the commit.
+   */
   async #prepareInPlace(
     old: readonly RunningProgram[],
     changed: readonly ProgramPlan[],

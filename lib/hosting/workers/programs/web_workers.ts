@@ -302,7 +302,9 @@ export class WebWorkers {
     return await proxy.open(program.name, program.http, { ...program, role });
   }
 
-  /** It takes no further request. Those in flight need no limit, since they end with the workers. */
+  /**
+   * It takes no further request. Those in flight need no limit, since they end with the workers.
+   */
   async #retire(route: Route): Promise<void> {
     this.#former.add(route);
     void route.setUpstreams([], [], { role: "standby" });

@@ -63,7 +63,9 @@ export type SwitchInput<V> =
   /** A new version's worker has crashed, or the switch was cancelled. */
   | { type: "failed"; failure: Failure };
 
-/** Lasts `durationMs`, or as long as the start of a `watched` version took, within its `watchMs`. */
+/**
+ * Lasts `durationMs`, or as long as the start of a `watched` version took, within its `watchMs`.
+ */
 export interface Pause<V> {
   /** Tells it from a step. */
   type: "wait";

@@ -191,7 +191,8 @@ function instancesFor(
     instances.some(({ workers }) => workers.some((each) => each.worker !== worker)));
   if (!hasOthers || (op !== "stop" && op !== "restart")) return instances;
   const reason =
-    `Cannot ${op} one of several workers: muster ${op} ${name} applies to all of them, and with --node to those of one member`;
+    `Cannot ${op} one of several workers: muster ${op} ${name} applies to all of them, ` +
+    `and with --node to those of one member`;
   throw new ClusterError("BAD_REQUEST", reason);
 }
 
