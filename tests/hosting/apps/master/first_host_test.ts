@@ -192,4 +192,13 @@ Deno.test("a database that an operator has stopped needs a start, not a restore"
   } as unknown as AppRecord;
   const [volume] = volumeViews(record, [host] as never);
   assertEquals(volume?.problem, "it is stopped: run muster start db/app");
+  assertEquals(volume?.replication?.phase, "stopped");
+
+  // The loss of a copy that nobody has stopped is an outage.
+  const [first] = ALONE.copies.placed;
+  const placed = [first, { ...first, number: 2, member: { id: "gone", name: "gone" } }];
+  const data = { ...ALONE, copies: { ...ALONE.copies, hasBegun: true, placed } };
+  const [partly] = volumeViews({ ...record, volumes: { data } } as never, [host] as never);
+  assertEquals(partly?.replication?.copies.map(({ role }) => role), ["stopped", "away"]);
+  assertEquals(partly?.replication?.phase, undefined);
 });
