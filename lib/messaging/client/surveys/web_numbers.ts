@@ -36,7 +36,7 @@ export function webNumbers(polls: readonly Poll[]): WebNumbers[] {
   const indexes = new Map(
     polls.flat().map((metrics) => [
       metrics,
-      Map.groupBy(metrics?.samples ?? [], ({ labels }) => labels["program"]),
+      Map.groupBy(metrics?.samples ?? [], ({ labels }): string | undefined => labels["program"]),
     ]),
   );
   const samplesOf: SamplesOf = (metrics, program) => indexes.get(metrics)?.get(program) ?? [];
