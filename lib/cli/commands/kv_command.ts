@@ -1,5 +1,14 @@
 import type { Command } from "../command.ts";
 import { EXIT } from "../exit_code.ts";
+import { kvCasCommand } from "./kv_cas_command.ts";
+import { kvDelCommand } from "./kv_del_command.ts";
+import { kvExportCommand } from "./kv_export_command.ts";
+import { kvGetCommand } from "./kv_get_command.ts";
+import { kvImportCommand } from "./kv_import_command.ts";
+import { kvListCommand } from "./kv_list_command.ts";
+import { kvPutCommand } from "./kv_put_command.ts";
+import { kvTxnCommand } from "./kv_txn_command.ts";
+import { kvWatchCommand } from "./kv_watch_command.ts";
 
 /** `muster kv …`: the key-value store. */
 export const kvCommand: Command = {
@@ -18,15 +27,15 @@ export const kvCommand: Command = {
   ],
   arguments: [0, 0],
   subcommands: {
-    get: async () => (await import("./kv_get_command.ts")).kvGetCommand,
-    put: async () => (await import("./kv_put_command.ts")).kvPutCommand,
-    del: async () => (await import("./kv_del_command.ts")).kvDelCommand,
-    cas: async () => (await import("./kv_cas_command.ts")).kvCasCommand,
-    list: async () => (await import("./kv_list_command.ts")).kvListCommand,
-    watch: async () => (await import("./kv_watch_command.ts")).kvWatchCommand,
-    txn: async () => (await import("./kv_txn_command.ts")).kvTxnCommand,
-    export: async () => (await import("./kv_export_command.ts")).kvExportCommand,
-    import: async () => (await import("./kv_import_command.ts")).kvImportCommand,
+    get: () => Promise.resolve(kvGetCommand),
+    put: () => Promise.resolve(kvPutCommand),
+    del: () => Promise.resolve(kvDelCommand),
+    cas: () => Promise.resolve(kvCasCommand),
+    list: () => Promise.resolve(kvListCommand),
+    watch: () => Promise.resolve(kvWatchCommand),
+    txn: () => Promise.resolve(kvTxnCommand),
+    export: () => Promise.resolve(kvExportCommand),
+    import: () => Promise.resolve(kvImportCommand),
   },
   run: () => Promise.resolve(EXIT.usage),
 };

@@ -5,12 +5,15 @@ import { execCommand } from "../apps/mod.ts";
 import { EXIT, UsageError } from "../../exit_code.ts";
 import { copyCommand } from "./copy.ts";
 import { create, update } from "./deploy.ts";
+import { detachCommand } from "./detach.ts";
 import { dropCommand } from "./drop.ts";
 import { FLAGS } from "./flags.ts";
 import { importCommand } from "./import.ts";
 import { linkCommand } from "./link.ts";
+import { restoreCommand } from "./restore.ts";
 import { set } from "./set.ts";
 import { statusCommand } from "./status.ts";
+import { switchoverCommand } from "./switchover.ts";
 import { unlinkCommand } from "./unlink.ts";
 import { PYTHON } from "../../../hosting/postgres/mod.ts";
 
@@ -39,14 +42,14 @@ export const postgresCommand: Command = {
     create: () => Promise.resolve(createCommand),
     link: () => Promise.resolve(linkCommand),
     unlink: () => Promise.resolve(unlinkCommand),
-    detach: () => import("./detach.ts").then(({ detachCommand }) => detachCommand),
+    detach: () => Promise.resolve(detachCommand),
     status: () => Promise.resolve(statusCommand),
     shell: () => Promise.resolve(shellCommand),
     import: () => Promise.resolve(importCommand),
     copy: () => Promise.resolve(copyCommand),
     drop: () => Promise.resolve(dropCommand),
-    restore: () => import("./restore.ts").then(({ restoreCommand }) => restoreCommand),
-    switchover: () => import("./switchover.ts").then(({ switchoverCommand }) => switchoverCommand),
+    restore: () => Promise.resolve(restoreCommand),
+    switchover: () => Promise.resolve(switchoverCommand),
     set: () => Promise.resolve(setCommand),
     update: () => Promise.resolve(updateCommand),
   },
