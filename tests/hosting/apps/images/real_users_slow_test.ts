@@ -117,10 +117,12 @@ Deno.test("an image runs with its real users", {
         await host.shell("shop", "chown 5:6 /empty /fresh");
         await host.cluster.leave(host.node);
         await start(`${host.folder}/lost`);
-        await host.shown(
-          "releases shop --json",
-          /(ada is behind.*--user-pool.*muster machine upgrade)/,
-        );
+        const cause = "--user-pool.*muster machine upgrade";
+        await host.shown("releases shop", new RegExp(`(ada .* behind: .*${cause})`));
+        // The console shows the same problems as `status`.
+        for (const words of ["releases", "status"]) {
+          await host.shown(words, new RegExp(`(shop does not run its live .* ada: .*${cause})`));
+        }
         await host.cluster.leave(host.node);
         await start(pool.path);
         await host.shown("ps", /(shop\/web.*ready)/);
