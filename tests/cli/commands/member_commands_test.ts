@@ -173,6 +173,15 @@ Deno.test("a program operation runs on each member with the program, and reports
   assertEquals([both.code, ordersIn(both.asked).length], [1, 2]);
 });
 
+Deno.test("a worker's name stops no replica on another member", async () => {
+  const members = { ada: ["x"], bob: ["x"] };
+  const both = await runWith(["stop", "x#1"], running(members));
+  assertEquals([both.code, ordersIn(both.asked)], [1, []]);
+  assertStringIncludes(both.err, "muster stop x applies to all of them, and with --node");
+  const one = await runWith(["stop", "x#1", "--node", "bob"], running(members));
+  assertEquals([one.code, ordersIn(one.asked)], [0, [[1, "stop", "x"]]]);
+});
+
 Deno.test("an unknown program's error lists the known ones", async () => {
   const members = { ada: ["greet", "x"], bob: [] };
   const table: [args: string[], says: string][] = [

@@ -1,7 +1,9 @@
 /** A project's deploy and rollback, which the master runs, on a simulated cluster. */
 import { assert, assertEquals, assertNotMatch } from "@std/assert";
+import { ClusterError } from "../../../lib/base/core/mod.ts";
+import { StepSession } from "../../../lib/hosting/projects/master/step_session.ts";
 import { DESK } from "../../cli/simulated_machines.ts";
-import { assertRun, type Behaviour, DAEMON } from "../apps/deploy_world.ts";
+import { assertRun, type Behaviour, DAEMON, inject } from "../apps/deploy_world.ts";
 import { inOrder, type Plan, ProjectWorld } from "./project_world.ts";
 
 const APPS = ["shop-api", "shop-web"];
@@ -98,6 +100,42 @@ Deno.test("a canceled deploy finishes its rollout, and other commands wait for i
   );
   await world.succeed("start", "--project", "shop");
   await world.runs(everywhere(2, 1));
+});
+
+Deno.test("a canceled deploy begins no rollout that an outage had delayed", async () => {
+  using world = await startShop();
+  let isOutage = true;
+  using _outage = inject(
+    StepSession.prototype,
+    "ask",
+    (ask) =>
+      function (this: StepSession, request) {
+        if (isOutage) return Promise.reject(new ClusterError("NO_QUORUM", "An outage"));
+        return ask.call(this, request);
+      } as typeof ask,
+  );
+  write(world, 2);
+  const deploy = world.startOperation(deployBoth);
+  await world.machines.until(deploy.line(/Trying again after/));
+  const cancel = world.start(["deploy", "--project", "shop", "--cancel"]);
+  await world.until(() => world.operation?.canceled !== undefined, () => "not canceled");
+  isOutage = false;
+  assertRun(await world.machines.until(cancel.done), 0, "not finished: shop-api, shop-web");
+  await world.runs(everywhere(1, 1));
+});
+
+Deno.test("a deploy stores the start order only of the applications that it has finished", async () => {
+  using world = await startShop();
+  const needs = { "shop-api": [], "shop-web": ["shop-api"] };
+  const inNewOrder: Plan = async (upload) => ({ ...await deployBoth(upload), needs });
+  const stored = async () =>
+    JSON.parse(await world.succeed("releases", "shop-web", "--json")).needs ?? [];
+  write(world, 2, { fails: { app: [1, 2, 3] } });
+  assertRun(await world.operate(inNewOrder), 1);
+  assertEquals(await stored(), []);
+  write(world, 3);
+  assertRun(await world.operate(inNewOrder), 0);
+  assertEquals(await stored(), ["shop-api"]);
 });
 
 Deno.test("a deploy is refused if another has started, or has staged other secrets", async () => {
