@@ -46,6 +46,8 @@ const FIELDS: ReadonlyMap<string, Fields> = new Map(Object.entries<Fields>({
     p99Ms: "peak",
     commitMs: "peak",
     ...WEB,
+    // Only 0.8.0 has recorded it. Its `programsDown` lacks the programs of members that are down.
+    programsUnserved: "peak",
   },
   member: { cpu: "peak", memory: "peak", disk: "peak" },
   app: { ...USAGE, ...WEB },

@@ -195,3 +195,10 @@ Deno.test("what several members mark is listed once, and what happens twice is l
     "900 bob",
   ]);
 });
+
+Deno.test("an outage that 0.8.0 recorded for a dead member's programs stays in the chart", () => {
+  // It stored the master's count last, and only the members' own counts as `programsDown`.
+  const values = [1, 0, 0, ...Array<null>(9).fill(null), 2];
+  const [point] = mergeSteps("cluster", "3h", [[0, 60_000, values]], 0);
+  assertEquals(point?.["programsDown"], 2);
+});

@@ -74,5 +74,7 @@ function pointOf(subject: string, time: number, steps: readonly Step[]): Point {
     point[name] = value;
     if (rule === "count") point[`${name}PerSecond`] = value && value / seconds;
   }
-  return point;
+  const { programsUnserved, ...shown } = point;
+  if (!programsUnserved) return shown;
+  return { ...shown, programsDown: Math.max(shown["programsDown"] ?? 0, programsUnserved) };
 }
