@@ -9,6 +9,7 @@ import type { ClusterVersion, Hold, SharedState } from "../../cluster/state/mod.
 import type { Connections } from "../../base/transport/mod.ts";
 import type { Workers } from "../workers/mod.ts";
 import type { PeerPlan } from "../web/mod.ts";
+import type { OperationProgress } from "./protocol/mod.ts";
 
 /** The parts that deploys build on. */
 export interface AppDependencies {
@@ -46,8 +47,8 @@ export interface AppDependencies {
 export interface ProjectOperations {
   /** Whether a project has one in progress, by the local copy. */
   isOperating(project: string): boolean;
-  /** Likewise, unless a step of that keeps failing. */
-  isProgressing(project: string): boolean;
+  /** On the master: how that one is getting on. */
+  progressOf(project: string): OperationProgress | undefined;
   /** On the master: goes on with those that an earlier master has left. */
   takeOver(): Promise<void>;
 }

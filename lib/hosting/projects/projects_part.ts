@@ -17,6 +17,7 @@ import {
 } from "../../base/part/mod.ts";
 import type { ServedCall } from "../../base/rpc/mod.ts";
 import type { AgreedTable } from "../../cluster/state/mod.ts";
+import type { OperationProgress } from "../apps/protocol/mod.ts";
 import type { ProjectDependencies } from "./dependencies.ts";
 import { MASTER_CALL_MS } from "./limits.ts";
 import type { Operations } from "./master/mod.ts";
@@ -86,11 +87,17 @@ export class Projects implements Part {
     return this.#table.copy.latest(project)?.endedAt === null;
   }
 
-  /** Likewise, unless a step of that keeps failing. */
-  isProgressing(project: string): boolean {
-    const { endedAt, steps = [] } = this.#table.copy.latest(project) ?? {};
-    return endedAt === null &&
-      !steps.some(({ state, failures }) => state === "running" && failures);
+  /** On the master: how that operation is getting on. */
+  progressOf(project: string): OperationProgress | undefined {
+    const operation = this.#table.copy.latest(project);
+    if (operation?.endedAt !== null) return undefined;
+    const running = operation.steps.filter(({ state }) => state === "running");
+    return {
+      isRestore: operation.kind === "restore",
+      isFailing: running.some(({ failures }) => failures),
+      idleMs: this.#master.current?.idleMs(operation.number) ?? 0,
+      rollingOut: running.find(({ rollout }) => rollout !== undefined)?.app,
+    };
   }
 
   /** On the master: goes on with the operations that an earlier master has left. */

@@ -6,10 +6,12 @@ import { keptRoundAdvice } from "./kept_round_rules.ts";
 import type {
   AppMemberView,
   AppView,
+  PauseView,
   PlacementView,
   RolloutKind,
 } from "../../hosting/apps/protocol/mod.ts";
 import type { ProblemCode } from "./codes.ts";
+import { STALLED_OPERATION_MS } from "./limits.ts";
 import { problemText, type Subject } from "./problem.ts";
 import { programSubject } from "./program_rules.ts";
 import { returnedCopyAdvice, standbyFaults } from "./standby_rules.ts";
@@ -50,7 +52,7 @@ const ROLLOUT_NAMES: Record<RolloutKind, string> = {
 export function appSymptoms(app: AppView, context: ClusterContext): Symptom[] {
   const faults = [
     ...failedRollout(app),
-    ...stuckRestore(app),
+    ...stuckPause(app, context),
     ...(app.volumes ?? []).flatMap((volume) => [...volumeFaults(app, volume, context)]),
     ...keptRoundAdvice(app),
     ...adviceFor(app),
@@ -116,15 +118,39 @@ function* failedRollout(app: AppView): Iterable<Fault> {
   };
 }
 
-/** The master retries a restore that fails halfway, and nobody may be following it. */
-function* stuckRestore(app: AppView): Iterable<Fault> {
-  if (!app.isRestoreStuck) return;
+/** A pause is no problem while its operation makes progress, however long that takes. */
+function* stuckPause(app: AppView, { apps }: ClusterContext): Iterable<Fault> {
+  const { name, project = "", pause } = app;
+  const obstacle = pause && obstacleOf(project, pause);
+  if (obstacle === undefined) return;
+  const first = apps.find((each) => each.pause && each.project === project) ?? app;
   yield {
-    code: "RESTORE_STUCK",
+    code: "PAUSE_STUCK",
     subject: appSubject(app),
-    message: `${app.name} is paused, because the restore of its project has failed halfway`,
-    next: command("volume", "restore", "--project", app.project ?? ""),
+    message: `${name} is paused, and ${obstacle.text}`,
+    next: command(...obstacle.remedy),
+    // All applications of a project count as one problem.
+    possibleCauses: [problemId("PAUSE_STUCK", first.name)],
   };
+}
+
+/** Why a pause may not end by itself, and the command that ends it. */
+function obstacleOf(
+  project: string,
+  { isHalfRestored, operation }: PauseView,
+): { text: string; remedy: string[] } | undefined {
+  const restore = ["volume", "restore", "--project", project];
+  const deploy = ["deploy", "--project", project];
+  if (isHalfRestored && (!operation?.isRestore || operation.isFailing)) {
+    return { text: `the restore of ${project} has failed halfway`, remedy: restore };
+  }
+  if (operation === undefined) return { text: `nothing is working on ${project}`, remedy: deploy };
+  const { isRestore, idleMs, rollingOut } = operation;
+  if (idleMs < STALLED_OPERATION_MS) return undefined;
+  const text = `the ${isRestore ? "restore" : "deploy"} of ${project} makes no progress`;
+  // A canceled operation would still wait for its rollout.
+  if (rollingOut !== undefined) return { text, remedy: ["rollback", rollingOut, "--cancel"] };
+  return { text, remedy: [...isRestore ? restore : deploy, "--cancel"] };
 }
 
 /**
@@ -169,17 +195,16 @@ function* missingReplicas(app: AppView, context: ClusterContext): Iterable<Fault
     const members = placedOn(app, program);
     const noun = mode === "replicas" ? "replicas" : "members";
     const doubt = unknown ? `, of which ${unknown} may run on a silent member` : "";
-    const { severity, text, mayBeStarting }: Absence = missing === wanted
+    const { text, ...absence }: Absence = missing === wanted
       ? absenceOf(app.name, count, context)
       : { severity: "warning", text: `is missing ${missing} of its ${wanted} ${noun}${doubt}` };
     yield {
       code: "REPLICAS_MISSING",
       subject: programSubject(name),
-      severity,
+      ...absence,
       message: `${name} ${text}`,
       next: command("why", name),
-      stops: severity === "critical" ? name : undefined,
-      mayBeStarting,
+      stops: absence.severity === "critical" || absence.mayRun ? name : undefined,
       members: members.length < wanted ? [...members, ...membersBehind(app)] : members,
       possibleCauses: [
         ...downIds(down.filter((each) => members.includes(each))),
@@ -195,7 +220,7 @@ function* missingReplicas(app: AppView, context: ClusterContext): Iterable<Fault
   }
 }
 
-interface Absence extends Pick<Symptom, "mayBeStarting"> {
+interface Absence extends Pick<Symptom, "mayBeStarting" | "mayRun"> {
   readonly severity: "critical" | "warning";
   readonly text: string;
 }
@@ -216,7 +241,9 @@ function absenceOf(
     const text = `runs on ${namesText(serving)}, but the master has not confirmed that`;
     return { severity: "warning", text };
   }
-  if (unknown) return { severity: "warning", text: "is not known to run: its member is silent" };
+  if (unknown) {
+    return { severity: "warning", text: "is not known to run: its member is silent", mayRun: true };
+  }
   return starting && symptoms.length === 0
     ? { severity: "critical", text: "is not ready yet", mayBeStarting: true }
     : { severity: "critical", text: "runs nowhere" };

@@ -6,6 +6,7 @@ import { PROBLEM_CODES } from "./codes.ts";
 import { eventsOf } from "./events.ts";
 import { EVENT_LISTED_MS, EXPLAINED_FAILOVER_MS, NEW_MASTER_MS, START_GRACE_MS } from "./limits.ts";
 import { downMembers, memberSymptoms } from "./member_rules.ts";
+import type { HealthMemory } from "./memory.ts";
 import { plannedWorkFor, plansOf } from "./planned_work.ts";
 import type {
   DownProgram,
@@ -38,7 +39,12 @@ export function assess(snapshot: Snapshot): Health {
   };
   const states = { hosts: hostsOf(snapshot, findings), apps: appsOf(snapshot, findings) };
   const verdict = verdictOf(snapshot, { ...findings, ...states });
-  return { ...findings, verdict, ...states, down: downPrograms(symptoms, findings) };
+  return {
+    ...findings,
+    verdict,
+    ...states,
+    down: downPrograms(symptoms, findings, snapshot.memory),
+  };
 }
 
 /** Groups the symptoms under their root causes, and marks the groups that planned work explains. */
@@ -54,14 +60,12 @@ function problemsOf(
   const families = Map.groupBy(all, ({ id }) => roots.get(id));
   const groups = all.filter(({ id }) => families.has(id)).map((root) => {
     const family = (families.get(root.id) ?? []).sort(bySeverity);
-    const planned = plannedWorkFor(
-      symptoms.get(root.id) as Symptom,
-      time - (root.since ?? time),
-      plans,
-    );
+    const { severity } = family[0] ?? root;
+    const symptom = symptoms.get(root.id) as Symptom;
+    const planned = plannedWorkFor(symptom, severity, time - (root.since ?? time), plans);
     const shared = planned && { planned };
     return {
-      root: { ...root, ...shared, severity: (family[0] ?? root).severity },
+      root: { ...root, ...shared, severity },
       effects: family.filter((each) => each !== root)
         .map((each) => ({ ...each, ...shared, cause: root.id })),
     };
@@ -73,14 +77,16 @@ function problemsOf(
 function downPrograms(
   symptoms: ReadonlyMap<string, Symptom>,
   { time, problems }: Findings,
+  { outages }: HealthMemory,
 ): DownProgram[] {
   const found = problems.flatMap(({ id, since, planned, sources, subject }) => {
-    const { stops: program, mayBeStarting } = symptoms.get(id) as Symptom;
+    const { stops: program, mayBeStarting, mayRun = false } = symptoms.get(id) as Symptom;
     if (program === undefined) return [];
+    if (mayRun && !outages.some((outage) => outage.id === program)) return [];
     const isStarting = mayBeStarting === true && time - (since ?? time) < START_GRACE_MS;
     return {
       program,
-      isExpected: planned !== undefined || isStarting,
+      isExpected: planned !== undefined || isStarting || mayRun,
       // A deployed program may recover on another member, while the one that had it stays down.
       sources: subject.app === undefined ? sources : ["apps"] as const,
     };

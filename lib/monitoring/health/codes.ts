@@ -51,7 +51,7 @@ export const TRAITS = {
   APP_FAILING: { severity: "warning", inPlannedWork: "outage" },
   DEPENDENCY_DOWN: { severity: "critical", inPlannedWork: "outage" },
   ROLLOUT_FAILED: { severity: "warning" },
-  RESTORE_STUCK: { severity: "critical" },
+  PAUSE_STUCK: { severity: "critical" },
   CRON_FAILED: { severity: "warning", rules: ["CronFailed"] },
   CRON_BLOCKED: { severity: "warning", rules: ["CronBlocked"], inPlannedWork: "outage" },
   HTTPS_ORDER_FAILING: { severity: "warning", rules: ["HttpsOrderFailing"] },

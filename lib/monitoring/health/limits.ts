@@ -38,6 +38,11 @@ export const STALE_STANDBY_MS = 35_000;
 export const PLANNED_RESTART_MS = 600_000;
 /** Milliseconds for which planned work excuses a problem: longer work was probably forgotten. */
 export const PLANNED_WORK_MS = 3_600_000;
+/**
+ * Milliseconds without progress after which an operation that has paused a site hangs: longer than
+ * it waits for programs to stop.
+ */
+export const STALLED_OPERATION_MS = 900_000;
 
 /** Percent of a disk, or of memory, below which too little is free: as in the Prometheus rules. */
 export const SHORTAGE_PERCENT = 10;

@@ -5,7 +5,7 @@
 import { appSubject } from "./app_rules.ts";
 import { PROBLEM_CODES } from "./codes.ts";
 import { PLANNED_RESTART_MS, PLANNED_WORK_MS } from "./limits.ts";
-import type { PlannedWork } from "./problem.ts";
+import type { PlannedWork, Severity } from "./problem.ts";
 import { gaugeOf, openSince, type Snapshot } from "./snapshot.ts";
 import { problemId, type Symptom } from "./symptom.ts";
 
@@ -45,9 +45,14 @@ export function plansOf(snapshot: Snapshot): Plans {
   return { work: work.filter(isRecent), starts: starts.filter(isRecent) };
 }
 
-/** The planned work, if any, that explains a root cause which has lasted `ageMs`. */
+/**
+ * The planned work, if any, that explains a root cause which has lasted `ageMs`.
+ *
+ * @param worst the highest severity among the cause and its effects.
+ */
 export function plannedWorkFor(
   symptom: Symptom,
+  worst: Severity,
   ageMs: number,
   plans: Plans,
 ): PlannedWork | undefined {
@@ -60,7 +65,9 @@ export function plannedWorkFor(
   // Work on one member does not explain an outage that affects other members too.
   const isAbout = ({ subject: { kind, name } }: PlannedWork): boolean =>
     kind === "app" ? name === app : members.includes(name) && (isLag || members.length === 1);
-  // A member that has just restarted may still lag, but that does not excuse a critical problem.
-  const isCatchingUp = isLag && symptom.severity !== "critical";
+  // A member that has just restarted may still lag, but that does not excuse a critical problem,
+  // or an outage that follows from a failure which the member reports.
+  const hasFailed = code === "RELEASE_BEHIND" && symptom.detail !== undefined;
+  const isCatchingUp = isLag && (hasFailed ? worst : symptom.severity) !== "critical";
   return plans.work.find(isAbout) ?? (isCatchingUp ? plans.starts.find(isAbout) : undefined);
 }

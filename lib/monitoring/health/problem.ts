@@ -121,7 +121,7 @@ export interface AppHealth {
 export interface DownProgram extends Pick<Problem, "sources"> {
   /** `NAME` or `APP/NAME`. */
   readonly program: string;
-  /** Whether planned work explains that, or the program may only be starting. */
+  /** Whether planned work explains that, or the program may be starting or on a silent member. */
   readonly isExpected: boolean;
 }
 

@@ -23,6 +23,8 @@ export interface Symptom extends Pick<Problem, "subject" | "message" | "next" | 
   readonly stops?: string | undefined;
   /** Set if that program has not failed, and may only need more time. */
   readonly mayBeStarting?: boolean | undefined;
+  /** Set if that program may run on a silent member. That neither begins nor ends an outage. */
+  readonly mayRun?: boolean;
   /** The ids of the problems that would explain it, the likeliest first. They need not exist. */
   readonly possibleCauses?: readonly string[];
 }

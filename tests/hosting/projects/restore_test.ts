@@ -1,8 +1,9 @@
 /** A project's restore, which the master runs, on a simulated cluster that has no restic. */
-import { assert, assertEquals, assertMatch } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import { ClusterError, sleep } from "../../../lib/base/core/mod.ts";
 import { Workers } from "../../../lib/hosting/workers/mod.ts";
 import { Backups } from "../../../lib/hosting/backups/mod.ts";
+import type { Health } from "../../../lib/monitoring/health/mod.ts";
 import { DESK } from "../../cli/simulated_machines.ts";
 import { assertRun, inject } from "../apps/deploy_world.ts";
 import { inOrder, type Plan, ProjectWorld } from "./project_world.ts";
@@ -26,6 +27,8 @@ class RestoreWorld extends ProjectWorld {
   readonly restored = new Set<string>();
   /** The volumes whose download fails. */
   readonly damaged = new Set<string>();
+  /** If set, the download of `files` never ends, and reports this many bytes every minute. */
+  endless: (() => number) | undefined;
   /** Set if a volume was replaced under a program, or a program started on half of the data. */
   isTorn = false;
 
@@ -41,6 +44,10 @@ class RestoreWorld extends ProjectWorld {
     world.injected.use(inject(Backups.prototype, "perform", () => async (_, request, caller) => {
       const { volume } = request as { volume: string };
       await sleep(clock, DOWNLOAD_MS, caller.signal);
+      while (world.endless && volume === "files" && !caller.signal.aborted) {
+        caller.tell("download", world.endless());
+        await sleep(clock, 60_000, caller.signal);
+      }
       caller.signal.throwIfAborted();
       if (world.damaged.has(volume)) throw new ClusterError("FAILED", "The pack is damaged");
       await caller.beforeReplace?.();
@@ -49,6 +56,12 @@ class RestoreWorld extends ProjectWorld {
       return {} as never;
     }));
     return world;
+  }
+
+  /** The commands that `status` advises for its critical problems. */
+  async remedies(): Promise<string[]> {
+    const { problems }: Health = JSON.parse(await this.succeed("status", "--json")).attention;
+    return problems.filter(({ severity }) => severity === "critical").map(({ next }) => next);
   }
 }
 
@@ -86,7 +99,7 @@ Deno.test("half-restored data stays paused, until the master has restored the re
   assertRun(await world.operate(restore), 1, "The pack is damaged", "the master retries");
   for (const machine of [1, 2, 3]) await world.reboot(machine);
   await world.machines.pass(300_000);
-  assertMatch((await world.run("status", "--json")).out, /RESTORE_STUCK/);
+  assertEquals(await world.remedies(), ["muster volume restore --project shop"]);
   assertRun(await world.run("rollback", "shop"), 1, "paused until the restore of the backup abc-1");
   assertRun(await world.run(...RESTORE, "--cancel"), 2, "half restored");
   assertRun(await world.run(...RESTORE, "--at", "1h"), 1, "Omit --at to follow that");
@@ -98,6 +111,20 @@ Deno.test("half-restored data stays paused, until the master has restored the re
     "restored from the backup abc-1",
   );
   assertEquals([world.running, world.isTorn], [RUNNING, false]);
+});
+
+Deno.test("a long restore is a problem only once it makes no progress", async () => {
+  using world = await RestoreWorld.start();
+  let minutes = 0;
+  world.endless = () => Math.min(++minutes, 3);
+  world.startOperation(restore);
+  await world.machines.pass(16 * 60_000);
+  assertEquals([world.running, await world.remedies()], ["", []]);
+  await world.machines.pass(2 * 60_000);
+  assertEquals(await world.remedies(), ["muster volume restore --project shop --cancel"]);
+  assertRun(await world.run(...RESTORE, "--cancel", "--yes"), 0, "the restore is given up");
+  await world.machines.pass(10_000);
+  assertEquals([world.running, await world.remedies()], [RUNNING, []]);
 });
 
 Deno.test("an operator can give a restore up, also one that has no operation", async () => {

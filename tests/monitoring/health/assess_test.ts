@@ -19,6 +19,7 @@ import {
   assess,
   CounterSamples,
   isOver,
+  needsAttention,
   NO_MEMORY,
   remember,
   type Snapshot,
@@ -252,6 +253,9 @@ Deno.test("planned work explains only the problems that it can cause, for a limi
   const stopped: Scenario = { ...DATABASE_ON_BOB, bob: "left" };
   const drained: Scenario = { bob: "dead", drained: [{ name: "bob" }] };
   const rollout = { startedAt: NOW, endedAt: null, members: [] };
+  const behind = { ...ADA, state: "behind" };
+  const failed = { ...behind, problem: OUTPUT };
+  const lost = { ...RUNS, missing: 1 };
   const cases: { scenario: Scenario; kind?: string }[] = [
     { scenario: stopped, kind: "restart" },
     { scenario: { ...stopped, agoMs: PLANNED_RESTART_MS } },
@@ -264,6 +268,9 @@ Deno.test("planned work explains only the problems that it can cause, for a limi
         apps: [{ members: [ADA], placement: [{ program: "web", wanted: 1, missing: 1 }] }],
       },
     },
+    { scenario: { apps: [{ members: [behind], placement: [lost] }] }, kind: "restart" },
+    { scenario: { apps: [{ members: [failed], placement: [RUNS] }] }, kind: "restart" },
+    { scenario: { apps: [{ members: [failed], placement: [lost] }] } },
     { scenario: { metrics: [LOOPING], apps: [{ rollout }] }, kind: "deploy" },
     { scenario: { metrics: [LOOPING], apps: [{ name: "blog", rollout }] } },
     {
@@ -449,6 +456,37 @@ Deno.test("what an operator has stopped is a problem only for what still runs an
   assertEquals(effect?.message, "shop uses db/main, which is stopped");
 });
 
+Deno.test("a pause that fails, hangs or has no operation alerts once, with its remedy", () => {
+  const busy = { isRestore: false, isFailing: false, idleMs: 899_999 };
+  const idle = { ...busy, idleMs: 900_000 };
+  const restore = "muster volume restore --project mall";
+  const cases: { pause?: object; next?: string }[] = [
+    // A master of the previous release says no more than that it is paused.
+    {},
+    { pause: { operation: busy } },
+    { pause: { operation: { ...busy, isRestore: true }, isHalfRestored: true } },
+    { pause: {}, next: "muster deploy --project mall" },
+    { pause: { operation: idle }, next: "muster deploy --project mall --cancel" },
+    { pause: { operation: { ...idle, rollingOut: "db" } }, next: "muster rollback db --cancel" },
+    { pause: { operation: { ...idle, isRestore: true } }, next: `${restore} --cancel` },
+    { pause: { isHalfRestored: true }, next: restore },
+    { pause: { operation: busy, isHalfRestored: true }, next: restore },
+    {
+      pause: { operation: { ...busy, isRestore: true, isFailing: true }, isHalfRestored: true },
+      next: restore,
+    },
+  ];
+  for (const { pause, next } of cases) {
+    const apps = ["shop", "blog"].map((name) => ({ name, project: "mall", isPaused: true, pause }));
+    const roots = assess(snapshotOf({ apps })).problems.filter(needsAttention);
+    assertEquals(
+      roots.map(({ id, severity, planned, next }) => [id, severity, planned, next]),
+      next ? [["PAUSE_STUCK:shop", "critical", undefined, next]] : [],
+      JSON.stringify(pause),
+    );
+  }
+});
+
 Deno.test("a crash loop names the rollback, if there is a release to go back to", () => {
   const cases = [
     { releases: [{ number: 1, state: "previous" }], next: "muster rollback shop" },
@@ -480,8 +518,12 @@ Deno.test("an outage counts once it is confirmed, and outlasts reports that are 
     { app: { placement: [{ ...lost, starting: 1 }] } },
     { app: { placement: [lost] }, change: { since: NOW + 5 } },
     { app: { placement: [{ ...lost, unknown: 1 }] }, isMasterNew: true },
+    { app: { placement: [{ ...lost, unknown: 1 }] } },
     { app: { placement: [{ ...lost, starting: 1 }] } },
-    { app: { placement: [RUNS] }, change: { since: NOW + 5, endedAt: NOW + 10 } },
+    { app: { placement: [RUNS] }, change: { since: NOW + 5, endedAt: NOW + 11 } },
+    // A silent member does not begin an outage.
+    { app: { placement: [{ ...lost, unknown: 1 }] } },
+    { app: { placement: [{ ...lost, unknown: 1 }] } },
   ];
   let memory = NO_MEMORY;
   for (const [index, { app, isMasterNew, change }] of steps.entries()) {
@@ -498,5 +540,6 @@ Deno.test("an outage counts once it is confirmed, and outlasts reports that are 
     );
     memory = next.memory;
   }
-  assertEquals(memory, NO_MEMORY);
+  assertEquals(memory.outages, []);
+  assertEquals(remember(memory, assess(snapshotOf({}))).memory, NO_MEMORY);
 });

@@ -235,6 +235,26 @@ export interface FailedRollout {
   readonly isCanceled: boolean;
 }
 
+/** How a project's operation in progress is getting on. */
+export interface OperationProgress {
+  /** Whether it is a restore, and not a deploy or rollback. */
+  readonly isRestore: boolean;
+  /** Whether one of its steps keeps failing. */
+  readonly isFailing: boolean;
+  /** The time since a step last began, ended or reported something new. */
+  readonly idleMs: number;
+  /** An application whose rollout it waits for. */
+  readonly rollingOut?: string | undefined;
+}
+
+/** What keeps an application paused. */
+export interface PauseView {
+  /** Whether a restore may have replaced only some of its project's data. */
+  readonly isHalfRestored: boolean;
+  /** Absent if its project has no operation in progress. */
+  readonly operation?: OperationProgress | undefined;
+}
+
 /** Whether a release is a database's. */
 export function isPostgresRelease({ kind }: ReleaseView): boolean {
   return kind === "postgres";
@@ -266,8 +286,8 @@ export interface AppView extends AvailabilityView {
   readonly needs?: readonly string[];
   /** Set while an operation on its project has paused it. */
   readonly isPaused?: true;
-  /** Set if that is a restore which has replaced some data, and keeps failing or has ended. */
-  readonly isRestoreStuck?: true;
+  /** What becomes of that pause. A master of the previous release omits it. */
+  readonly pause?: PauseView;
   /** Set while no member that is up has the files of the live release. */
   readonly lacksFiles?: true;
   /** The programs that it has replaced, as `APP/PROGRAM`. Their host names lead to it. */

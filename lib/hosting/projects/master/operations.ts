@@ -1,4 +1,4 @@
-import { ClusterError, sleep } from "../../../base/core/mod.ts";
+import { ClusterError, type Millis, sleep } from "../../../base/core/mod.ts";
 import type { AppRecord } from "../../apps/mod.ts";
 import type { Operator } from "../../apps/master/mod.ts";
 import { KEPT_OPERATIONS, OPERATIONS_BYTES } from "../limits.ts";
@@ -28,6 +28,11 @@ export class Operations {
       this.#runs.set(number, run);
       void run.run().finally(() => this.#runs.delete(number));
     }
+  }
+
+  /** See `OperationRun.idleMs`. */
+  idleMs(number: number): Millis | undefined {
+    return this.#runs.get(number)?.idleMs;
   }
 
   /** Serves a request, and returns the operation as it is afterwards. */

@@ -24,19 +24,30 @@ export class OperationRun {
   readonly #unsettledUntil: Millis;
   readonly #canceled = new AbortController();
   #changed = new AbortController();
+  #progressedAt: Millis;
   #writes: Promise<unknown> = Promise.resolve();
 
   /** `isInherited` says that another master has begun it. */
   constructor(dependencies: MasterDependencies, number: number, isInherited: boolean) {
     this.#dependencies = dependencies;
     this.#number = number;
-    this.#unsettledUntil = dependencies.node.ports.clock.now() + (isInherited ? STEP_RETRY_MS : 0);
+    this.#progressedAt = this.#now;
+    this.#unsettledUntil = this.#now + (isInherited ? STEP_RETRY_MS : 0);
     if (this.#operation.canceled) this.cancel();
   }
 
   /** Aborts with the next change of the operation. */
   get nextChange(): AbortSignal {
     return this.#changed.signal;
+  }
+
+  /** The time since it last changed, or a step showed something new, on this master. */
+  get idleMs(): Millis {
+    return Math.round(this.#now - this.#progressedAt);
+  }
+
+  get #now(): Millis {
+    return this.#dependencies.node.ports.clock.now();
   }
 
   get #operation(): OperationRecord {
@@ -92,9 +103,14 @@ export class OperationRun {
     const { over } = this.#dependencies;
     const { type } = this.#operation.steps[index] as StepRecord;
     const signal = canBeCut(type) ? AbortSignal.any([over, this.#canceled.signal]) : over;
+    let shown: Activity | undefined;
     const session = new StepSession(this.#dependencies, this.#number, index, signal, {
       save: (fields) => this.#write(fields, index),
-      show: (activity) => this.activity = activity,
+      show: (activity) => {
+        const isNews = activity?.step !== shown?.step || activity?.bytes !== shown?.bytes;
+        if (isNews) this.#progressedAt = this.#now;
+        this.activity = shown = activity;
+      },
     });
     const outcome = await this.#attempt(session).then(
       (): Partial<StepRecord> => ({ state: "done", error: null }),
@@ -160,6 +176,7 @@ export class OperationRun {
       over.throwIfAborted();
       // The leader must apply exactly what the others decode, without `undefined`.
       await table.propose({ type: "operations-update", ...JSON.parse(JSON.stringify(change)) });
+      this.#progressedAt = this.#now;
       this.#changed.abort();
       this.#changed = new AbortController();
     };

@@ -94,7 +94,7 @@ export class OperatorRequest {
       );
       if (hold.holds(`app:${record.name}`)) return heldView(shown);
       if (!record.pause || record.pause.keepsPrograms) return shown;
-      return pausedView(shown, record.pause, projects().isProgressing(record.project ?? ""));
+      return pausedView(shown, record.pause, projects().progressOf(record.project ?? ""));
     };
     const volumes = this.#volumes(apps);
     const volumesOf = async (app: string) => this.#volumes(await this.#driver.read()).list({ app });

@@ -17,6 +17,7 @@ import {
   type DeployPlan,
   type FailedRollout,
   type ImageView,
+  type OperationProgress,
   type Pause,
   pauseNote,
   type PlanRemarks,
@@ -195,13 +196,13 @@ export function heldView(view: AppView): AppView {
   return { ...idleView(view, "held", message), isHeld: true };
 }
 
-/** Describes an application that a command has paused. */
-export function pausedView(view: AppView, pause: Pause, isProgressing: boolean): AppView {
+/** Describes an application that an operation on its project has paused. */
+export function pausedView(view: AppView, pause: Pause, operation?: OperationProgress): AppView {
   const message = `It is ${pauseNote(view.project ?? "", pause)}`;
   return {
     ...idleView(view, "paused", message),
     isPaused: true,
-    ...pause.restore && !isProgressing && { isRestoreStuck: true },
+    pause: { isHalfRestored: pause.restore !== undefined, operation },
   };
 }
 
