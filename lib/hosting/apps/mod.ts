@@ -15,6 +15,7 @@
  * | the replicated table and its records        | `app_table.ts`, `records.ts`      |
  * | whether one host is a choice or a loss      | `first_host.ts`                   |
  * | what a new release restarts                 | `restarts.ts`                     |
+ * | which program takes over a URL              | `site_successors.ts`              |
  * | what a project's later deploys keep         | `stored_choices.ts`               |
  * | a server that has replaced a program        | `redirects.ts`                    |
  * | the records that a held cluster begins with | `restored_apps.ts`                |

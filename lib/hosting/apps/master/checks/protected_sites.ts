@@ -3,21 +3,20 @@
  * *protected* if it has one of the `GUARDS`.
  */
 import { ClusterError } from "../../../../base/core/mod.ts";
-import { hostRank, siteHosts, sitePrefix } from "../../../routes/mod.ts";
+import { siteHosts } from "../../../routes/mod.ts";
 import type { HttpEntry } from "../../../workers/configuration/mod.ts";
 import type { Application } from "../../config/mod.ts";
 import { type AppRecord, type Release, releaseOf } from "../../records.ts";
 import { isSharedSecret, loginSecrets } from "../../secret_scope.ts";
+import { coversPath, type Guard, GUARDS, sitesOf, successorOf } from "../../site_successors.ts";
 import { type WebProgram, webPrograms } from "./forwarders.ts";
 
-/** The fields of `http` that keep visitors out, each with what it does. */
-const GUARDS = {
+/** What each guard does. */
+const EFFECTS: Readonly<Record<Guard, string>> = {
   allowFrom: "checks the visitor's address",
   basicAuth: "asks for a password",
   forwardAuth: "asks its login service",
-} as const;
-
-type Guard = keyof typeof GUARDS;
+};
 
 /** A guard that a URL of a program has in one release, and lacks in another. */
 interface Loss {
@@ -52,7 +51,7 @@ export function checkPublicPaths(application: Application): void {
 export function protectionNotes(live: Application | undefined, next: Application): string[] {
   if (live === undefined) return [];
   const removed = lossesBetween(live, next)
-    .map(({ name, guard }) => `A URL of ${name} no longer ${GUARDS[guard]} in this release`);
+    .map(({ name, guard }) => `A URL of ${name} no longer ${EFFECTS[guard]} in this release`);
   const exposed = [...secretsOf(next)].filter((name) => isSharedSecret(live, name)).map((name) =>
     `The live release gives ${name} to its programs: set new passwords after this deploy`
   );
@@ -106,36 +105,8 @@ function lossesBetween(one: Application, other: Application): Loss[] {
   );
 }
 
-/**
- * The program that the proxy would choose for a site: by the best host name, and then the longest
- * path prefix. Programs that still tie are on different ports, and the one with the guard counts.
- */
-function successorOf(
-  site: WebProgram,
-  guard: Guard,
-  candidates: readonly WebProgram[],
-): WebProgram | undefined {
-  const [host = ""] = siteHosts(site.http);
-  const rankOf = ({ http }: WebProgram) =>
-    http.hosts === undefined && http.port !== site.http.port ? 0 : hostRank(siteHosts(http), host);
-  return candidates.filter((each) => rankOf(each) > 0 && coversPath(each, site)).sort((a, b) =>
-    rankOf(b) - rankOf(a) || sitePrefix(b.http).length - sitePrefix(a.http).length ||
-    Number(guard in b.http) - Number(guard in a.http)
-  )[0];
-}
-
-/** Splits a program into one entry per host name, since a different program may take over each. */
-function sitesOf(program: WebProgram): WebProgram[] {
-  const { http } = program;
-  if (http.hosts === undefined) return [program];
-  return http.hosts.map((host) => ({
-    ...program,
-    http: { ...http, hosts: [host], redirectFrom: [] },
-  }));
-}
-
 function guardsOf({ http }: WebProgram): Guard[] {
-  return (Object.keys(GUARDS) as Guard[]).filter((guard) => http[guard] !== undefined);
+  return GUARDS.filter((guard) => http[guard] !== undefined);
 }
 
 function isProtected(program: WebProgram): boolean {
@@ -147,9 +118,5 @@ function covers(outer: WebProgram, inner: WebProgram): boolean {
   const sharesHost = outer.http.hosts === undefined
     ? outer.http.port === inner.http.port
     : siteHosts(outer.http).some((host) => siteHosts(inner.http).includes(host));
-  return sharesHost && coversPath(outer, inner);
-}
-
-function coversPath({ http: outer }: WebProgram, { http: inner }: WebProgram): boolean {
-  return `${sitePrefix(inner)}/`.startsWith(`${sitePrefix(outer)}/`);
+  return sharesHost && coversPath(outer.http, inner.http);
 }
