@@ -233,8 +233,9 @@ function collect(record: AppRecord, rollout: Rollout, observed: Observed): Rollo
   const release = releaseOf(record, rollout.to);
   const application = release?.application;
   const { hookTimeoutMs = HOOK_MS, programs = {} } = application ?? {};
-  const trialMs = Object.values(programs)
-    .reduce((sum, { minHealthyMs }) => sum + Number(minHealthyMs ?? 0), 0);
+  // A member watches all programs at once.
+  const trialMs = (application ? programsOf(application) : [])
+    .reduce((most, { plan }) => Math.max(most, plan.watchMs?.[1] ?? plan.minHealthyMs ?? 0), 0);
   const startMs = Object.entries(programs)
     .map(([name, { startTimeoutMs }]) => Number(startTimeoutMs ?? inheritedStartMs(release, name)))
     .reduce((sum, ms) => sum + ms, 0);

@@ -1,6 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { readApplication } from "../../../../lib/hosting/apps/config/mod.ts";
 import type { AppRecord, Rollout } from "../../../../lib/hosting/apps/records.ts";
+import { advance, type Observed } from "../../../../lib/hosting/apps/rollout/machine.ts";
 import { nextToSwitch } from "../../../../lib/hosting/apps/rollout/replicas.ts";
 
 Deno.test("members that run a forwarded program switch before those that give it up", () => {
@@ -17,4 +18,20 @@ Deno.test("members that run a forwarded program switch before those that give it
     )?.id;
   };
   assertEquals([firstWith(false), firstWith(true)], ["ada", "grace"]);
+});
+
+Deno.test("a member that may not vote has two minutes to switch, and the time of the watch", () => {
+  const stateAfter = (waitedMs: number, fields: object) => {
+    const web = { command: "server", http: { port: 3000 }, ...fields };
+    const application = readApplication({ name: "shop", programs: { web } });
+    const members = [{ id: "ada", name: "ada", state: "switching", isTrusted: false }];
+    const rollout = { step: "switch", from: null, to: { release: 1 }, members, endedAt: null };
+    const record = { releases: [{ number: 1, application }], rollouts: [rollout] };
+    const observed = { waitedMs, member: () => ({ isPresent: true }) };
+    const { rollouts } = advance(record as unknown as AppRecord, observed as unknown as Observed);
+    return rollouts[0]?.members[0]?.state;
+  };
+  assertEquals([stateAfter(239_000, {}), stateAfter(240_000, {})], ["switching", "failed"]);
+  const brief = { minHealthyMs: 5_000 };
+  assertEquals([stateAfter(124_000, brief), stateAfter(125_000, brief)], ["switching", "failed"]);
 });
