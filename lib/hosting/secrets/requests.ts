@@ -205,13 +205,18 @@ export const APPLIED_SECRET = "REPLICATED_SERVER";
 /** The secret with those that it is to get. */
 export const WANTED_SECRET = "REPLICATED_WANTED";
 
-/** Throws if the request writes a server's settings, which the master applies as its superuser. */
+/** Whether a secret holds a server's settings, which the master applies as its superuser. */
+export function isPrivileged(name: string): boolean {
+  return name === APPLIED_SECRET || name === WANTED_SECRET;
+}
+
+/** Throws if the request writes such a secret. */
 export function checkUnprivileged(request: SecretsRequest): void {
   const written = request.op === "delete"
     ? [request.name]
     : request.op === "set" || request.op === "stage"
     ? Object.keys(request.values)
     : [];
-  const name = written.find((each) => each === APPLIED_SECRET || each === WANTED_SECRET);
+  const name = written.find(isPrivileged);
   if (name !== undefined) throw new ClusterError("FORBIDDEN", `Only an admin may change ${name}`);
 }

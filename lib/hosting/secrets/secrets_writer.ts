@@ -12,7 +12,12 @@ import {
   SECRETS_BYTES,
   WRITES_WAITING,
 } from "./limits.ts";
-import type { SecretsGrowth, SecretsSet, SecretsStaged } from "./requests.ts";
+import {
+  isPrivileged,
+  type SecretsGrowth,
+  type SecretsSet,
+  type SecretsStaged,
+} from "./requests.ts";
 import {
   bindingOf,
   bytesOf,
@@ -254,7 +259,7 @@ export class SecretsWriter {
       rows: all.filter((row) => row.app === app),
       valueOf: (row) => row.isDeleted ? undefined : this.#open(table, row),
       isLive: ({ name, version }) => versionIn(live, name) === version,
-      isNeeded: staged.isNeeded,
+      isNeeded: (name) => staged.isNeeded(name) || (needsIsolation && isPrivileged(name)),
     }, staged.values);
     if (!staged.replace) checkNoneOverwritten(app, overwritten);
     const encrypts = !isDryRun && added.length > 0;

@@ -108,6 +108,17 @@ Deno.test("a staged value reaches only the next deploy, even under a new master"
   assertEquals(world.started.at(-1)?.secrets["A"], "v3");
 });
 
+Deno.test("a deploy token cannot drop a server's staged settings by omitting them", async () => {
+  using world = await DeployWorld.of([ACCEPTS]);
+  const admin = new Caller(world);
+  assertRun(await world.deploy(V1, { project: "mall" }), 0);
+  await admin.stage({ ABANDONED: "x", REPLICATED_SERVER: "{}", REPLICATED_WANTED: "{}" });
+  await (await Caller.with(world, "deploy:shop")).stage({});
+  assertEquals(await admin.secretNames(), "REPLICATED_SERVER,REPLICATED_WANTED");
+  await admin.stage({});
+  assertEquals(await admin.secretNames(), "");
+});
+
 Deno.test("staged secrets are bounded, and go with the last release that names them", async () => {
   using world = await DeployWorld.of([ACCEPTS]);
   const admin = new Caller(world);
