@@ -47,6 +47,8 @@ export interface Release extends ReleaseContents {
   readonly deployedAt: number;
   /** Whether it has been live, and so has passed `migrate`. */
   readonly wasLive: boolean;
+  /** With hooks: the versions of the secrets at its deploy. A later rollout of secrets runs none. */
+  readonly deployedSecrets?: SecretVersions;
 }
 
 /** A release, with the versions of the secrets that it runs with. */

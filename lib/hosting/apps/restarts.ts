@@ -26,13 +26,20 @@ import {
   withTcpHost,
 } from "./config/mod.ts";
 import { haveSameDigests } from "./protocol/mod.ts";
-import { type AppRecord, baseOf, type ReleaseContents, releaseOf, type Target } from "./records.ts";
+import {
+  type AppRecord,
+  baseOf,
+  type Release,
+  type ReleaseContents,
+  releaseOf,
+  type Target,
+} from "./records.ts";
 import { hookSecrets, programSecrets } from "./secret_scope.ts";
 
 /** A release, with the versions of its secrets. */
 export interface PinnedRelease {
   /** The release. */
-  readonly release: Omit<ReleaseContents, "id">;
+  readonly release: Omit<ReleaseContents, "id"> & Pick<Release, "deployedSecrets">;
   /** The versions. */
   readonly secrets: SecretVersions;
 }
@@ -97,7 +104,7 @@ export function needsMigration(from: PinnedRelease | undefined, to: PinnedReleas
     const command = [...application.migrate ?? []];
     return [baseOf(release), files.id, command, hookEnvironmentOf(pinned), once];
   };
-  return from === undefined || !jsonEquals(inputsOf(from), inputsOf(to));
+  return from === undefined || !jsonEquals(inputsOf(asDeployed(from)), inputsOf(to));
 }
 
 /**
@@ -119,7 +126,7 @@ export function sharedDirectory(
   // Other files get another directory, but in an image only the programs that mount them see it.
   if (application.image !== undefined) return { base };
   const isInstalledAlike = (application.install ?? application.build) === undefined ||
-    jsonEquals(hookEnvironmentOf(live), hookEnvironmentOf(next));
+    jsonEquals(hookEnvironmentOf(asDeployed(live)), hookEnvironmentOf(next));
   return hasSameFiles && isInstalledAlike ? { base, files, ...built && { built } } : {};
 }
 
@@ -136,6 +143,11 @@ function sharedSettingsOf(application: Application): Json {
     ...shared
   } = application;
   return withoutInPlaceFields(APPLICATION_FIELDS, { ...shared, image: image !== undefined });
+}
+
+/** A release with the secrets that its hooks had. If those are unknown, any secret counts as new. */
+function asDeployed({ release }: PinnedRelease): PinnedRelease {
+  return { release, secrets: release.deployedSecrets ?? {} };
 }
 
 function hookEnvironmentOf({ release: { application }, secrets }: PinnedRelease): Json {

@@ -35,9 +35,10 @@ function releaseWith(number: number, shared: JsonObject, edit: Edit): PinnedRele
   };
   const files = { id: edit.files ?? edit.workerImage ?? "files", count: 1, bytes: 1 };
   const application = withDefaults(readApplication(file));
+  const secrets = { KEY: 1, LOGINS: 1, ...edit.secrets };
   return {
-    release: { number, application, files, ...hasImage && images },
-    secrets: { KEY: 1, LOGINS: 1, ...edit.secrets },
+    release: { number, application, files, deployedSecrets: secrets, ...hasImage && images },
+    secrets,
   };
 }
 
@@ -71,6 +72,7 @@ Deno.test("a deploy restarts the programs, and runs the hooks, that can see its 
     { edit: { http: { health: "/up" } }, effects: "web" },
     { edit: { worker: { env: { QUEUE: "mail" } } }, effects: "worker" },
     { edit: { worker: { command: "other" } }, effects: "worker" },
+    { edit: { worker: { workers: 2 } }, effects: "worker" },
     { edit: { top: { migrate: "other" } }, effects: "migrate" },
     { edit: { top: { env: { ALL: "1" } } }, effects: everything },
     { edit: { top: { install: "other" } }, effects: everything },
@@ -124,4 +126,36 @@ Deno.test("a shared directory outlasts the release that installed it", async () 
   assertEquals([forced.code, forced.out.includes("Not restarted")], [0, false]);
   assertEquals(world.ran("install", "v1"), [1, 1, 2, 2, 3, 3]);
   assertEquals(world.ran("migrate", "v1").length, 2);
+});
+
+Deno.test("a secret that was set between two deploys makes the second run the hooks", async () => {
+  using world = await DeployWorld.of([["--deploys"]]);
+  const deploy = async (minHealthyMs: number) => {
+    const file = { secrets: ["KEY"], programs: { app: { ...DAEMON, minHealthyMs } } };
+    assertRun(await world.deploy({ version: "v1" }, file), 0);
+  };
+  const set = async (value: string) => {
+    const { done } = world.start(["secret", "set", "shop", "KEY"], undefined, value);
+    assertRun(await world.machines.until(done), 0);
+  };
+  /** What has started since the last call, each with the secret that it got. */
+  const starts = () =>
+    world.started.splice(0).map(({ name, secrets }) => `${name} ${secrets["KEY"]}`);
+  await set("first");
+  await deploy(1);
+  assertEquals(starts(), ["install first", "migrate first", "app first"]);
+  await deploy(2);
+  assertEquals(starts(), []);
+  await set("second");
+  assertEquals(starts(), ["app second"]);
+  await deploy(3);
+  assertEquals(starts(), ["install second", "migrate second", "app second"]);
+  await deploy(4);
+  assertEquals(starts(), []);
+
+  // Release 2 still has the directory that was installed with the first value.
+  assertRun(await world.run("rollback", "shop", "2"), 0);
+  assertEquals(starts(), ["app second"]);
+  await deploy(5);
+  assertEquals(starts(), ["install second", "migrate second", "app second"]);
 });

@@ -659,7 +659,6 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     description: "The processes on each member; a range grows while calls or requests wait.",
     default: 1,
     flag: "--workers",
-    isInPlace: true,
   },
   concurrency: {
     ...integer(1, CALLS_PER_WORKER),

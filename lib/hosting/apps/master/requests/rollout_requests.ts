@@ -1,4 +1,5 @@
 import { ClusterError } from "../../../../base/core/mod.ts";
+import { hasMigration, HOOKS } from "../../config/mod.ts";
 import { CANCEL_WAIT_MS } from "../../limits.ts";
 import {
   type AppReply,
@@ -174,8 +175,12 @@ export class RolloutRequests {
       );
     }
     const to = { release: number, secrets: secrets.versions };
-    const pending = origin.pending &&
-      { ...origin.pending, ...this.#checks.sharedDirectory(proposal, secrets.versions) };
+    const hasHooks = hasMigration(application) || HOOKS.some((hook) => application[hook]);
+    const pending = origin.pending && {
+      ...origin.pending,
+      ...this.#checks.sharedDirectory(proposal, secrets.versions),
+      ...hasHooks && { deployedSecrets: secrets.versions },
+    };
     const start: Start = { ...origin, kind, to, pending, adopted, migrateOn: volumes?.migrateOn };
     return await this.#start(before, async (current) => {
       // A project's deploy can delete unused versions of secrets without changing the record.
