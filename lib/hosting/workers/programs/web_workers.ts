@@ -146,7 +146,7 @@ export class WebWorkers {
 
   /**
    * Gives the workers to the prepared route, and resolves once new requests take it. A request
-   * stays with its route to the end, and so never sees rules of both.
+   * that has reached a worker stays with its route to the end, and so never sees rules of both.
    */
   async commitSite(): Promise<void> {
     if (this.#coming === undefined) return;
