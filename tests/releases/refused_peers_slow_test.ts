@@ -1,8 +1,9 @@
-// Release 82234e66 is two releases behind, so it and this version must not work together.
+// Release 82234e66 is two releases behind, so it and this version must not work together. The last
+// release must not open what this version has stored after an upgrade.
 import { assertMatch, assertNotEquals, assertNotMatch } from "@std/assert";
 import { Child, MAIN } from "../support/child.ts";
 import { inFolder } from "../support/in_folder.ts";
-import { HAS_RELEASES, mainOf } from "../support/release.ts";
+import { HAS_RELEASES, LAST_RELEASE, mainOf } from "../support/release.ts";
 import { VersionedCluster } from "../support/versioned_cluster.ts";
 import { runCommand } from "../support/versioned_node.ts";
 
@@ -56,5 +57,35 @@ Deno.test(
       await site.found();
       await assertCannotJoin(site, MAIN, UPGRADE_NODES);
       await assertCommandFails(site, MAIN, UPGRADE_NODES);
+    }),
+);
+
+Deno.test(
+  "the last release refuses a backup with a shared directory, and a member without the log",
+  options,
+  () =>
+    inFolder(async (dir) => {
+      const released = await mainOf(LAST_RELEASE);
+      await using site = new VersionedCluster(dir, MAIN, "--isolate=false");
+      await site.found();
+      await site.join("grace", "--join");
+      await site.until("status --verbose --json", /"current":9/);
+      const deploy = (hookTimeoutMs: number) => {
+        const idle = { command: ["sleep", "999"], protocol: "none", minHealthyMs: 0 };
+        const directory = site.write("shop", { hookTimeoutMs, programs: { idle } });
+        return site.ok(`deploy ${directory} --approve grace`);
+      };
+      await deploy(1_000);
+      assertMatch(await deploy(2_000), /Not restarted: idle/);
+      await site.backUp();
+      const restore = ["restore", "--from", `${dir}/repository`, "--data", `${dir}/restored`];
+      assertMatch((await runCommand(released, restore)).err, /newer/);
+
+      await site.cluster.leave(site.nodes.get("grace")!);
+      const place = ["--name", "grace", "--myport", "0", "--data", `${dir}/grace`, "--deploys"];
+      const node = new Child([Deno.execPath(), "run", "-qA", released, ...place]);
+      assertMatch((await node.ended()).err, /applications .* are from a newer version of Muster/);
+      await site.start("grace", site.first);
+      await site.until("ps", /shop\/idle#1 +grace +ready/);
     }),
 );

@@ -8,6 +8,7 @@ import {
   sleep,
 } from "../../../base/core/mod.ts";
 import { upgradedAgentFormat } from "../../../base/migrations/releases/mod.ts";
+import { PREVIOUS_APPS } from "../../../base/previous_release/mod.ts";
 import type { RouteRedirect } from "../../web/mod.ts";
 import type { CronDependencies } from "../cron/mod.ts";
 import type { KeptRelease } from "../disk_usage/mod.ts";
@@ -31,6 +32,8 @@ const FORMAT = 1;
  * never run outside a sandbox.
  */
 const ISOLATED_FORMAT = 2;
+/** Added to either while it has what 0.8.0 would misread: a `base`, or more applications. */
+const AFTER_UPGRADE = 4;
 
 /** Sends a report to the master. */
 export type Sync = (request: SyncRequest, signal: AbortSignal) => Promise<SyncReply>;
@@ -134,7 +137,10 @@ export class Agent {
   }
 
   #write(apps: Record<string, LocalState>): Promise<void> {
-    const format = this.#formatOf(apps);
+    const states = Object.values(apps);
+    const isNewer = states.length > PREVIOUS_APPS ||
+      states.some(({ running }) => running?.release.base !== undefined);
+    const format = this.#formatOf(apps) + (isNewer ? AFTER_UPGRADE : 0);
     const state = { format, apps, peers: this.#peers, redirects: this.#redirects };
     return this.#dependencies.store.save(state as unknown as Json);
   }
