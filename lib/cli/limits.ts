@@ -70,11 +70,6 @@ export const SAME_SIGNAL_MS = 300;
 export const ELECTION_RETRY_MS = 250;
 /** Milliseconds without an answer after which a secret's rollout is unknown: several elections. */
 export const ROLL_UNSEEN_MS = 60_000;
-/**
- * Milliseconds that a restarted worker must have been ready for `health --wait`: the default
- * `minHealthyMs` of a daemon.
- */
-export const HEALTH_STABLE_MS = 10_000;
 /** Milliseconds to ask for overrides after a rollout: to connect, and for a silent member. */
 export const OVERRIDES_MS = 5_000;
 /** Milliseconds for an application's warnings: a command must not wait long for the master. */

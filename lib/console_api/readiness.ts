@@ -1,14 +1,14 @@
-import { quorumReadMs } from "../messaging/client/surveys/mod.ts";
 import type { Leadership } from "../cluster/consensus/mod.ts";
-import { ClusterError, type Millis } from "../base/core/mod.ts";
+import type { Millis } from "../base/core/mod.ts";
 import type { HostNode } from "../base/part/mod.ts";
 import type { SharedState } from "../cluster/state/mod.ts";
+import { type NodeState, nodeSymptoms, probeNode, problemText } from "../monitoring/health/mod.ts";
 import { READY_KEPT_MS } from "./limits.ts";
 
 /** The node's parts that the readiness check uses. */
 export interface ReadyParts {
-  /** Knows the master. */
-  readonly consensus: Pick<Leadership, "leader">;
+  /** Knows the master, and which disks are stalled. */
+  readonly consensus: Pick<Leadership, "leader" | "status">;
   /** Serves the quorum read. */
   readonly state: Pick<SharedState, "kv">;
 }
@@ -21,10 +21,7 @@ export interface UnreadyReason {
   readonly message: string;
 }
 
-/**
- * A node is ready if it is a member, knows the master and reaches a quorum. As in `muster health`,
- * a linearizable read tests the quorum.
- */
+/** Applies the rules of `muster health` to this node. */
 export class Readiness {
   readonly #node: HostNode;
   readonly #parts: ReadyParts;
@@ -45,19 +42,21 @@ export class Readiness {
   }
 
   async #look(): Promise<UnreadyReason[]> {
-    const { phase } = this.#node;
-    if (phase === "joining") return [{ code: "NOT_A_MEMBER", message: "It is joining a cluster" }];
-    if (phase !== "member") return [{ code: "SHUTTING_DOWN", message: `It is ${phase}` }];
-    if (this.#parts.consensus.leader === undefined) {
-      return [{ code: "NO_QUORUM", message: "There is no master" }];
-    }
-    try {
-      const timeoutMs = quorumReadMs(this.#node.options.profile);
-      await this.#parts.state.kv.get("health", { timeoutMs });
-      return [];
-    } catch (error) {
-      const { code, message } = ClusterError.from(error);
-      return [{ code, message }];
-    }
+    const { self: { name }, phase, options: { profile } } = this.#node;
+    const { consensus, state } = this.#parts;
+    const master = consensus.leader ?? null;
+    const status = { name, phase, profile, master, consensus: consensus.status?.() ?? null };
+    const node = await probeNode(status, (key, timeoutMs) => state.kv.get(key, { timeoutMs }));
+    return Array.from(nodeSymptoms(node), (fault) => ({
+      code: errorCodeOf(fault.code, node),
+      message: problemText(fault),
+    }));
   }
+}
+
+/** The error that a request would get because of a problem, or else the problem's code. */
+function errorCodeOf(problem: string, { phase, readError }: NodeState): string {
+  if (problem === "NOT_A_MEMBER" && phase !== "joining") return "SHUTTING_DOWN";
+  const lacksQuorum = problem === "NO_MASTER" || problem === "NO_QUORUM";
+  return lacksQuorum ? readError?.code ?? "NO_QUORUM" : problem;
 }

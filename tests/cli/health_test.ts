@@ -38,7 +38,7 @@ Deno.test("a node that still joins is not healthy", async () => {
   await node.printed(/waiting: /);
   const { code, out } = await run(["health", "--clusterip", `127.0.0.1:${port}`]);
   assertEquals(code, 1);
-  assertStringIncludes(out, "it is joining, not a member");
+  assertStringIncludes(out, " is joining, not a member");
   node.signal("SIGTERM");
   await node.ended();
 });

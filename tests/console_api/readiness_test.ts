@@ -12,7 +12,7 @@ function nodeIn(phase: string, leader: string | undefined, read = () => Promise.
     timeouts.push(timeoutMs);
     return read();
   };
-  const node = { phase, ports: { clock }, options: { profile: "lan" } };
+  const node = { self: { name: "ada" }, phase, ports: { clock }, options: { profile: "lan" } };
   const parts = { consensus: { leader }, state: { kv: { get } } };
   return { clock, timeouts, readiness: new Readiness(node as never, parts as never) };
 }

@@ -3,21 +3,23 @@ import {
   CALL_TIMEOUT_MS,
   ClusterError,
   isJsonObject,
-  type Json,
   type JsonObject,
   type Millis,
   type Ports,
   sleep,
 } from "../../base/core/mod.ts";
-import {
-  askServing,
-  clusterHealth,
-  quorumReadMs,
-  timeOfView,
-} from "../../messaging/client/surveys/mod.ts";
-import { type ProgramView, readMembersView, readPrograms } from "../../base/wire/mod.ts";
+import { askServing, clusterHealth, timeOfView } from "../../messaging/client/surveys/mod.ts";
+import { readMembersView, readPrograms } from "../../base/wire/mod.ts";
 import type { Arrival } from "../../hosting/apps/protocol/mod.ts";
-import { HEALTH_POLL_MS, HEALTH_STABLE_MS, HEALTH_WAIT_MS } from "../limits.ts";
+import {
+  failedStarts,
+  nodeSymptoms,
+  notesOf,
+  pendingStarts,
+  probeNode,
+  problemText,
+} from "../../monitoring/health/mod.ts";
+import { HEALTH_POLL_MS, HEALTH_WAIT_MS } from "../limits.ts";
 import { KEY_VALUE_SERVICE } from "../../cluster/state/access/mod.ts";
 import { type ClusterAccess, type ClusterTarget, withConnection } from "./with_client.ts";
 
@@ -106,52 +108,43 @@ async function checkOnce(
   }
 }
 
-/** Reads the node's status, tests the quorum, and collects the reasons why it is unhealthy. */
+/** Probes the node, and renders what the rules find. */
 async function queryHealth(
   access: ClusterAccess,
   check: HealthCheck,
   { clock }: Ports,
 ): Promise<Health> {
-  const { client, ask, timeoutMs } = access;
-  const giveUpAt = clock.now() + timeoutMs;
-  const { phase, master, term, notes, profile, engine, deploys, consensus } = await ask({
-    type: "status",
-  });
+  const { client, ask } = access;
+  const giveUpAt = clock.now() + access.timeoutMs;
   const { id, name, address } = client.target;
-  const isMember = phase === "member";
-  const reasons = isMember ? [] : [`it is ${phase}, not a member`];
-  const hasMaster = typeof master === "string";
-  let quorum = false;
-  if (isMember && hasMaster) {
-    const leftMs = Math.max(1, Math.round(giveUpAt - clock.now()));
-    const timeoutMs = Math.min(leftMs, quorumReadMs(profile));
-    // Any key will do: a linearizable read needs a fresh response from a majority.
-    const body: Json = { op: "get", key: "health" };
-    // An observer must not see an admin token, so the client may be connected through a voter. The
-    // read must still go to the node that is checked.
-    const relayed = id === client.node.id ? {} : { node: id };
-    const error = await client.call({ service: KEY_VALUE_SERVICE, body, timeoutMs, ...relayed })
-      .then(() => undefined, (thrown) => ClusterError.from(thrown));
-    quorum = error === undefined;
-    if (error !== undefined) reasons.push(error.message);
-    else reasons.push(...await unmetRequirements(access, check, clock.wallTime()));
-    // The read succeeds even if stalled disks block all writes, so check for those separately.
-    reasons.push(...listOf(consensus, "blockedBy").map((name) => `the disk of ${name} is stalled`));
-    if (check.isWaiting) reasons.push(...unservedApplications(deploys));
-  } else if (isMember) {
-    const statusNotes = Array.isArray(notes) ? notes.map(String) : [];
-    reasons.push(...(statusNotes.length > 0 ? statusNotes : ["There is no master"]));
-  }
-  const warnings = listOf(deploys, "failed")
-    .map((app) => `${name} cannot start the application ${app}: see muster releases ${app}`);
+  const status: JsonObject = { ...await ask({ type: "status" }), name };
+  // An observer must not see an admin token, so the client may be connected through a voter. The
+  // read must still go to the node that is checked.
+  const relayed = id === client.node.id ? {} : { node: id };
+  const node = await probeNode(status, (key, limitMs) => {
+    const timeoutMs = Math.min(limitMs, Math.max(1, Math.round(giveUpAt - clock.now())));
+    const body = { op: "get", key };
+    return client.call({ service: KEY_VALUE_SERVICE, body, timeoutMs, ...relayed });
+  });
+  const member = node.phase === "member";
+  const quorum = member && node.hasMaster && !node.lacksQuorum;
+  // The node's notes say which voters an election lacks.
+  const notes = notesOf({ status });
+  const reasons = [...nodeSymptoms(node)]
+    .flatMap((fault) =>
+      fault.code === "NO_MASTER" && notes.length > 0 ? notes : problemText(fault)
+    );
+  if (quorum) reasons.push(...await unmetRequirements(access, check, status, clock.wallTime()));
+  const warnings = failedStarts(status);
+  const { master, term, engine, deploys } = status;
   const arrivals = isJsonObject(deploys) ? deploys["arrivals"] : undefined;
   return {
     healthy: reasons.length === 0,
     id,
     name,
     address,
-    member: isMember,
-    master: hasMaster ? master : null,
+    member,
+    master: typeof master === "string" ? master : null,
     term: term ?? 0,
     quorum,
     ...isJsonObject(engine) ? { engine: String(engine["kind"]) } : {},
@@ -168,6 +161,7 @@ async function queryHealth(
 async function unmetRequirements(
   access: ClusterAccess,
   check: HealthCheck,
+  status: JsonObject,
   wallTime: Millis,
 ): Promise<string[]> {
   const { client: { target: node }, ask } = access;
@@ -192,44 +186,5 @@ async function unmetRequirements(
       if (error.code === "TIMEOUT" || error.code === "UNREACHABLE") missing.push(error.message);
       return [];
     });
-  return [...missing, ...programs.flatMap((program) => programProblem(program) ?? [])];
-}
-
-/** Why a program makes its node unhealthy, if it does. */
-function programProblem(
-  { program, state, workers, reason, http }: ProgramView,
-): string | undefined {
-  const isMeantToServe = state !== "stopped" && state !== "waiting" && workers.length > 0;
-  const isServing = workers.some(({ state }) => state === "ready" || state === "draining");
-  // Readiness is not enough: a program that dies soon after every start is ready most of the time.
-  const hasJustCrashed = workers.some(({ state, restarts, sinceMs }) =>
-    restarts > 0 &&
-    (state === "ready" ? sinceMs < HEALTH_STABLE_MS : state === "starting" || state === "waiting")
-  );
-  if (isMeantToServe && !isServing) return `its program ${program} is not ready`;
-  if (reason !== undefined) return `its program ${program} is ${reason}`;
-  if (state === "crash-looping") return `its program ${program} is crash-looping`;
-  if (hasJustCrashed) return `its program ${program} has just crashed`;
-  if (http?.traffic?.proxy.state === "down") {
-    return `the proxy does not listen on the port of its program ${program}`;
-  }
-  return undefined;
-}
-
-/**
- * Describes the applications that the node has yet to start. The check of programs misses them,
- * because their programs are not in `ps` yet.
- */
-function unservedApplications(deploys: unknown): string[] {
-  return [
-    ...listOf(deploys, "unstarted")
-      .map((name) => `its application ${name} has not started: see muster releases ${name}`),
-    ...listOf(deploys, "awaited").map((what) => `it is waiting for ${what}`),
-  ];
-}
-
-/** A list in a section of the status, which a node without deploys lacks. */
-function listOf(section: unknown, field: string): string[] {
-  const list = isJsonObject(section) ? section[field] : undefined;
-  return Array.isArray(list) ? list.map(String) : [];
+  return [...missing, ...pendingStarts(status, programs)];
 }

@@ -7,6 +7,7 @@ import { eventsOf } from "./events.ts";
 import { EVENT_LISTED_MS, EXPLAINED_FAILOVER_MS, NEW_MASTER_MS, START_GRACE_MS } from "./limits.ts";
 import { downMembers, memberSymptoms } from "./member_rules.ts";
 import type { HealthMemory } from "./memory.ts";
+import { nodeStatesIn, nodeSymptoms } from "./node_rules.ts";
 import { plannedWorkFor, plansOf } from "./planned_work.ts";
 import type {
   DownProgram,
@@ -119,8 +120,11 @@ function symptomsOf(snapshot: Snapshot): Map<string, Symptom> {
     programs: Map.groupBy(programs, ({ subject }) => subject.app),
   };
   const master = snapshot.members.find(({ id }) => id === snapshot.view.master);
+  // With the etcd backend (`stateIn` is set), an election needs no majority of the members.
+  const lostVoters = snapshot.view.stateIn === undefined ? down : [];
   const found = [
-    ...clusterSymptoms(snapshot, down),
+    ...nodeStatesIn(snapshot).flatMap((node) => [...nodeSymptoms(node, lostVoters)]),
+    ...clusterSymptoms(snapshot),
     ...lost,
     ...memberSymptoms(snapshot),
     ...apps.flatMap((app) => appSymptoms(app, context)),

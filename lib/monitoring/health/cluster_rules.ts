@@ -1,6 +1,6 @@
 /** Problems of the cluster as a whole, and of its alerts. */
 import { hasLiveApps, notesOf, type Snapshot } from "./snapshot.ts";
-import { CLUSTER, command, downIds, namesText, problemId, type Symptom } from "./symptom.ts";
+import { CLUSTER, command, downIds, problemId, type Symptom } from "./symptom.ts";
 
 const HELD = "The cluster is held after a restore";
 
@@ -12,25 +12,10 @@ export function isHeld(snapshot: Snapshot): boolean {
   return snapshot.apps.value?.isHeld ?? notesOf(snapshot).some((note) => note.startsWith(HELD));
 }
 
-/**
- * Reports that there is no master, that the cluster is held, or that the status of applications or
- * backups could not be fetched. `down` names the members that are down.
- */
-export function* clusterSymptoms(snapshot: Snapshot, down: readonly string[]): Iterable<Symptom> {
-  const { view: { master, members, stateIn }, apps, backups } = snapshot;
+/** Reports that the cluster is held, or that applications or backups could not be checked. */
+export function* clusterSymptoms(snapshot: Snapshot): Iterable<Symptom> {
+  const { view: { master, members }, apps, backups } = snapshot;
   const about = { subject: CLUSTER, sources: ["members"] } as const;
-  if (master === null) {
-    // With the etcd backend (`stateIn` is set), an election needs no majority of the members.
-    const lost = stateIn === undefined ? down : [];
-    const without = lost.length > 0 ? ` without ${namesText(lost)}` : "";
-    yield {
-      ...about,
-      code: "NO_MASTER",
-      message: `There is no master: nothing can be written${without}`,
-      next: command("why", "master"),
-      possibleCauses: lost.length === 1 ? downIds(lost) : [],
-    };
-  }
   if (isHeld(snapshot)) {
     yield { ...about, code: "CLUSTER_HELD", message: HELD, next: command("resume") };
   }

@@ -32,6 +32,7 @@ export const TRAITS = {
   REBOOT_REQUIRED: { severity: "advice" },
   RESTART_REQUIRED: { severity: "advice" },
   RUNTIME_OUTDATED: { severity: "advice" },
+  NOT_A_MEMBER: { severity: "warning" },
   NO_QUORUM: { severity: "critical", rules: ["NoQuorum"] },
   DISK_LOW: { severity: "warning", rules: ["DiskLow"] },
   DISK_STALLED: { severity: "critical" },

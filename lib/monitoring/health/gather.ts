@@ -9,12 +9,25 @@ import {
   wholeList,
 } from "../../hosting/apps/protocol/mod.ts";
 import { BACKUPS_SERVICE, type BackupStatus } from "../../hosting/backups/protocol/mod.ts";
-import { askEach, type SurveyAccess, timeOfView } from "../../messaging/client/surveys/mod.ts";
-import { type Clock, ClusterError, isJsonObject, messageOf } from "../../base/core/mod.ts";
+import {
+  askEach,
+  quorumReadMs,
+  type SurveyAccess,
+  timeOfView,
+} from "../../messaging/client/surveys/mod.ts";
+import {
+  type Clock,
+  ClusterError,
+  isJsonObject,
+  type JsonObject,
+  messageOf,
+  type Millis,
+} from "../../base/core/mod.ts";
 import type { Send } from "../../base/core/shapes/mod.ts";
 import { type MembersView, readMemberMetrics, readMembersView } from "../../base/wire/mod.ts";
 import { MASTER_REPORT_MS, MEMBER_REPORTS_MS } from "./limits.ts";
 import { type HealthMemory, NO_MEMORY } from "./memory.ts";
+import { type NodeState, nodeStateOf } from "./node_rules.ts";
 import type { ChannelsReport, Report, Snapshot } from "./snapshot.ts";
 
 /** The reports that the contacted member gives without asking other members. */
@@ -26,6 +39,24 @@ export type OwnReports = Pick<Snapshot, "view" | "status">;
 export async function ownReports(access: SurveyAccess): Promise<OwnReports> {
   const view = readMembersView(await access.ask({ type: "members" }));
   return { view, status: await access.ask({ type: "status" }) };
+}
+
+/**
+ * Finds the state of one node from its status and, if it has a master, one linearizable `read` of a
+ * key, which needs a fresh response from a majority.
+ */
+export async function probeNode(
+  status: JsonObject,
+  read: (key: string, timeoutMs: Millis) => Promise<unknown>,
+): Promise<NodeState> {
+  const node = nodeStateOf(status);
+  if (node.phase !== "member" || !node.hasMaster) return node;
+  try {
+    await read("health", quorumReadMs(status["profile"]));
+    return node;
+  } catch (error) {
+    return { ...node, lacksQuorum: true, readError: ClusterError.from(error).toJSON() };
+  }
 }
 
 /**

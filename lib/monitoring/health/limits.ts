@@ -17,6 +17,11 @@ export const REMEMBERED = 1_024;
 /** Milliseconds that a program may take to start before it is down: it may wait for a database. */
 export const START_GRACE_MS = 120_000;
 /**
+ * Milliseconds that a restarted worker must have been ready for `health --wait`: the default
+ * `minHealthyMs` of a daemon.
+ */
+export const STABLE_WORKER_MS = 10_000;
+/**
  * Milliseconds for which an event, such as a failover, is listed: long enough that its alert is
  * still sent after an election or a lost quorum.
  */

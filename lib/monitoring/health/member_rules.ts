@@ -1,6 +1,6 @@
 /** Finds members that are down, short of disk or memory, overloaded or otherwise unhealthy. */
 import { DEPLOYS_TAG, diskUseTitle } from "../../hosting/apps/protocol/mod.ts";
-import { BLOCKED_TAG, formatAge } from "../../base/core/mod.ts";
+import { formatAge } from "../../base/core/mod.ts";
 import type { MemberView } from "../../base/wire/mod.ts";
 import {
   CERTIFICATE_WARNING_MS,
@@ -93,16 +93,6 @@ export function* memberSymptoms(snapshot: Snapshot): Iterable<Symptom> {
       yield { ...fault, subject: { kind: "member", name }, sources };
     }
   }
-  for (const { name, state, tags } of snapshot.view.members) {
-    if (state !== "alive" || !(BLOCKED_TAG in tags)) continue;
-    yield {
-      code: "DISK_STALLED",
-      subject: { kind: "member", name },
-      message: `The disk of ${name} is stalled`,
-      next: command("why", "master"),
-      sources: [`member:${name}`],
-    };
-  }
   for (const { name } of snapshot.apps.value?.drained ?? []) {
     yield {
       code: "MEMBER_DRAINED",
@@ -183,13 +173,6 @@ function isSupervised(member: MemberReport, program: string): boolean {
 
 function* faultsOf(member: MemberReport, { time, view, memory }: Snapshot): Iterable<Fault> {
   const { name } = member;
-  if (view.master !== null && gaugeOf(member, "muster_quorum") === 0) {
-    yield {
-      code: "NO_QUORUM",
-      message: `${name} cannot reach a master with a quorum`,
-      next: command("why", "master"),
-    };
-  }
   const lagMs = gaugeOf(member, "muster_loop_lag_seconds") * 1_000;
   if (lagMs > SLOW_LOOP_MS) {
     yield {

@@ -1,6 +1,7 @@
 /**
  * A cluster's health, worked out once. `status`, `top`, the console, the history, metrics and
- * alerts only render the result.
+ * alerts only render the result. `muster health` and `/readyz` apply the rules for one node to what
+ * `probeNode` finds.
  *
  *     takeSnapshot ─► Snapshot ─► rules ─► symptoms ─► causes, planned work ─► Health
  *                        ▲                                                       │
@@ -15,6 +16,7 @@
  * | the input, and gathering it   | `snapshot.ts`, `gather.ts`            |
  * | start times, outages, trends  | `memory.ts`, `trends.ts`              |
  * | what a rule finds             | `symptom.ts`                          |
+ * | rules for one node            | `node_rules.ts`                       |
  * | rules for the cluster         | `cluster_rules.ts`, `member_rules.ts` |
  * | rules for what runs on it     | `app_rules.ts`, `program_rules.ts`    |
  * | rules for volumes             | `volume_rules.ts`, `standby_rules.ts` |
@@ -33,6 +35,7 @@ export { UNSECURED_BACKUPS } from "./backup_rules.ts";
 export { isUrgentCode, type ProblemCode, type TRAITS } from "./codes.ts";
 export * from "./gather.ts";
 export * from "./memory.ts";
+export { failedStarts, type NodeState, nodeSymptoms, pendingStarts } from "./node_rules.ts";
 export * from "./problem.ts";
 export * from "./snapshot.ts";
 export { isAbnormal, runningText, stateWith } from "./states.ts";

@@ -88,7 +88,7 @@ export function hasLiveApps({ apps }: Pick<Snapshot, "apps">): boolean {
 }
 
 /** The free-text warnings in the contacted member's status. */
-export function notesOf({ status: { notes } }: Snapshot): string[] {
+export function notesOf({ status: { notes } }: Pick<Snapshot, "status">): string[] {
   return Array.isArray(notes) ? notes.map(String) : [];
 }
 

@@ -43,7 +43,7 @@ Deno.test("health --json reports the node's state and why it is unhealthy", asyn
     }],
     [{ phase: "joining" }, 1, {
       ...{ healthy: false, member: false, master: null, term: 0, quorum: false },
-      reasons: ["it is joining, not a member"],
+      reasons: ["node0 is joining, not a member"],
     }],
   ];
   for (const [status, code, health] of table) {

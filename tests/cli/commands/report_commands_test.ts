@@ -19,8 +19,12 @@ Deno.test("health is good when the node is a member with a master and a majority
       0,
       `healthy: ${who} is a member, and etcd answers`,
     ],
-    [{ ...member, phase: "joining" }, 1, `not healthy: ${who}: it is joining, not a member`],
-    [{ ...member, master: null }, 1, `not healthy: ${who}: There is no master`],
+    [{ ...member, phase: "joining" }, 1, `not healthy: ${who}: node0 is joining, not a member`],
+    [
+      { ...member, master: null },
+      1,
+      `not healthy: ${who}: There is no master: nothing can be written`,
+    ],
     [
       { ...member, master: null, notes: ["bob is dead", "so is eve"] },
       1,
@@ -36,7 +40,7 @@ Deno.test("health is good when the node is a member with a master and a majority
   const refused = await runWith(["health", "--json"], late);
   const { healthy, quorum, term, reasons } = JSON.parse(refused.out);
   assertEquals([refused.code, healthy, quorum, term, reasons], [1, false, false, 3, [
-    "nobody is there",
+    "node0 cannot reach a master with a quorum: nobody is there",
   ]]);
 });
 

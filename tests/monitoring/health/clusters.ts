@@ -5,6 +5,7 @@ import { membersAnswer } from "../../cli/played_member.ts";
 
 /** The time of every snapshot. */
 export const NOW = 1e12;
+const NAMES = ["ada", "bob", "eve"];
 
 /** A secured cluster of ada, bob and eve, with the applications `shop` and `db`. */
 export interface Cluster {
@@ -17,6 +18,8 @@ export interface Cluster {
   readonly shop?: { readonly state: string; readonly running: string | null };
   /** The messages of the root causes. Each began two minutes ago. */
   readonly causes: readonly string[];
+  /** The codes with which `/readyz` fails on ada, the contacted member. Default: none. */
+  readonly unready?: readonly string[];
 }
 
 interface Condition {
@@ -25,13 +28,19 @@ interface Condition {
   readonly isDatabaseStopped?: boolean;
   readonly metrics?: readonly unknown[];
   readonly open?: readonly string[];
+  /** Further fields of ada's status. */
+  readonly status?: object;
+  /** Whether every member knows a master, but reaches no quorum. */
+  readonly isCutOff?: boolean;
+  /** The state of shop/web in `ps`. */
+  readonly state?: string;
 }
 
 function repliesOf(condition: Condition): Cluster["replies"] {
   const { dead = [], web, isDatabaseStopped, metrics = [], open = [] } = condition;
-  const names = ["ada", "bob", "eve"];
+  const { status, isCutOff, state = "running" } = condition;
   const view = membersAnswer(
-    Object.fromEntries(names.map((name) => [name, dead.includes(name) ? "dead" : "alive"])),
+    Object.fromEntries(NAMES.map((name) => [name, dead.includes(name) ? "dead" : "alive"])),
   ) as { members: object[]; master: string };
   const master = dead.length > 1 ? null : view.master;
   const common = { live: 2, rollout: null, notes: [], risks: [], sites: [] };
@@ -39,7 +48,7 @@ function repliesOf(condition: Condition): Cluster["replies"] {
     ...common,
     name: "shop",
     releases: [{ number: 2, state: "live", deployedAt: NOW }, { number: 1, state: "previous" }],
-    members: names.map((name) => ({ name, state: "current", programs: name < "c" ? ["web"] : [] })),
+    members: NAMES.map((name) => ({ name, state: "current", programs: name < "c" ? ["web"] : [] })),
     placement: [{ program: "web", mode: "volume", wanted: 1, missing: 0, ...web }],
     privatePorts: [{ program: "db/main" }],
   };
@@ -61,9 +70,10 @@ function repliesOf(condition: Condition): Cluster["replies"] {
       time: new Date(NOW).toISOString(),
       members: view.members.map((each) => ({ ...each, tags: { [DEPLOYS_TAG]: "true" } })),
     },
-    status: { phase: "member", master, security: {} },
-    "muster.kv": {},
-    "muster.metrics": { metrics },
+    status: { name: "ada", phase: "member", master, security: {}, ...status },
+    ...!isCutOff && { "muster.kv": {} },
+    "muster.metrics": { metrics: [...metrics, ["muster_quorum", Number(!isCutOff)]] },
+    "muster.serving": { programs: [{ program: "shop/web", services: [], state, workers: [] }] },
     "muster.apps": { apps: [db, shop] },
     "muster.backups": { now: NOW, settings: {}, completeAt: NOW, volumes: [], faults: [] },
     "muster.alerts-report": { channels: [{ name: "team" }], silences: [] },
@@ -95,6 +105,7 @@ export const CLUSTERS: readonly Cluster[] = [
     name: "a crash loop",
     replies: repliesOf({
       web: { missing: 1 },
+      state: "crash-looping",
       metrics: [["muster_program_crash_looping", 1, { program: "shop/web" }]],
       open: ["PROGRAM_FAILING:shop/web"],
     }),
@@ -128,6 +139,37 @@ export const CLUSTERS: readonly Cluster[] = [
       "bob is down",
       "eve is down",
     ],
+    unready: ["NO_QUORUM"],
+  },
+  {
+    name: "the master has lost its quorum, and has not stepped down yet",
+    replies: repliesOf({ isCutOff: true, open: NAMES.map((name) => `NO_QUORUM:${name}`) }),
+    verdict: "Critical: there are 3 problems",
+    tone: "bad",
+    shop: { state: "ok", running: "1 of 1" },
+    causes: NAMES.map((name) => `${name} cannot reach a master with a quorum`),
+    unready: ["NO_QUORUM"],
+  },
+  {
+    name: "the contacted member's disk has just stalled",
+    replies: repliesOf({
+      status: { consensus: { blockedBy: ["ada"] } },
+      open: ["DISK_STALLED:ada"],
+    }),
+    verdict: "Critical: there is 1 problem",
+    tone: "bad",
+    shop: { state: "ok", running: "1 of 1" },
+    causes: ["The disk of ada is stalled"],
+    unready: ["DISK_STALLED"],
+  },
+  {
+    name: "the contacted member is leaving",
+    replies: repliesOf({ status: { phase: "leaving" }, open: ["NOT_A_MEMBER:ada"] }),
+    verdict: "There is 1 problem",
+    tone: "doubtful",
+    shop: { state: "ok", running: "1 of 1" },
+    causes: ["ada is leaving, not a member"],
+    unready: ["SHUTTING_DOWN"],
   },
 ];
 

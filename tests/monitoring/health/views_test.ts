@@ -1,21 +1,33 @@
 /** Feeds the same clusters to every view of their health. The console's page has them too. */
-import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { assertArrayIncludes, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { Hono } from "npm:hono@5.0.3/tiny";
+import { ClusterError, type JsonObject } from "../../../lib/base/core/mod.ts";
 import type { WithCaller } from "../../../lib/console_api/key_routes.ts";
+import { Readiness, type UnreadyReason } from "../../../lib/console_api/readiness.ts";
 import { addViewRoutes } from "../../../lib/console_api/view_routes.ts";
 import { advance, emptyLedger } from "../../../lib/monitoring/alerts/ledger/mod.ts";
 import { WAIT_MS } from "../../../lib/monitoring/alerts/ledger/limits.ts";
 import { type Health, needsAttention } from "../../../lib/monitoring/health/mod.ts";
 import { healthMetrics } from "../../../lib/monitoring/health_watch/health_watch.ts";
 import { Surveyor } from "../../../lib/monitoring/health_watch/surveyor.ts";
-import { answering, type AskedRun, runWith } from "../../cli/played_member.ts";
+import { answering, type AskedRun, refusal, runWith } from "../../cli/played_member.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { accessTo, type Cluster, CLUSTERS, NOW } from "./clusters.ts";
 
 function run({ replies }: Cluster, ...args: string[]): Promise<AskedRun> {
   const answers = Object.entries(replies)
     .map(([name, body]) => [name, name.startsWith("muster.") ? { body } : body]);
-  return runWith(args, answering(Object.fromEntries(answers)));
+  const failed = { "muster.kv": refusal("NO_QUORUM", "no answer") };
+  return runWith(args, answering({ ...failed, ...Object.fromEntries(answers) }));
+}
+
+function askReadiness({ replies }: Cluster): Promise<UnreadyReason[]> {
+  const { name, phase, master, consensus } = replies["status"] as JsonObject;
+  const node = { self: { name }, phase, options: {}, ports: { clock: new ManualClock() } };
+  const get = () =>
+    replies["muster.kv"] ?? Promise.reject(new ClusterError("NO_QUORUM", "no answer"));
+  const parts = { consensus: { leader: master, status: () => consensus }, state: { kv: { get } } };
+  return new Readiness(node as never, parts as never).reasons();
 }
 
 async function askConsole(cluster: Cluster): Promise<Health> {
@@ -46,7 +58,7 @@ async function surveyOnMaster({ replies }: Cluster): Promise<Health> {
 }
 
 for (const cluster of CLUSTERS) {
-  const { name, verdict, tone, shop, causes } = cluster;
+  const { name, verdict, tone, shop, causes, unready = [] } = cluster;
   Deno.test(`every view agrees: ${name}`, async () => {
     const health = await askConsole(cluster);
     const roots = health.problems.filter(needsAttention);
@@ -66,9 +78,20 @@ for (const cluster of CLUSTERS) {
     assertEquals(top.verdict, health.verdict);
     assertEquals((await run(cluster, "top", "--once")).out.includes(verdict), tone !== "good");
 
-    // A node is healthy whatever its applications do, as long as it has a master.
-    const hasMaster = !health.problems.some(({ code }) => code === "NO_MASTER");
-    assertEquals((await run(cluster, "health")).code, hasMaster ? 0 : 1);
+    // A node is healthy whatever its applications do, unless somebody waits for them.
+    const reasons = await askReadiness(cluster);
+    assertEquals(reasons.map(({ code }) => code), unready);
+    const checked = await run(cluster, "health", "--json");
+    assertEquals(
+      [checked.code, JSON.parse(checked.out).reasons],
+      // The played connection calls ada `node0`.
+      [unready.length > 0 ? 1 : 0, reasons.map(({ message }) => message.replace(/^ada/, "node0"))],
+    );
+    const headOf = ({ message }: { message: string }) => message.split(": ")[0];
+    for (const reason of reasons) assertArrayIncludes(roots.map(headOf), [headOf(reason)]);
+    const isFailing = health.problems.some(({ code }) => code === "PROGRAM_FAILING");
+    const waited = await run(cluster, "health", "--wait", "--timeout", "300ms");
+    assertEquals(waited.code, isFailing ? 1 : checked.code);
 
     const watched = await surveyOnMaster(cluster);
     assertEquals(JSON.parse(JSON.stringify(watched)), health);
