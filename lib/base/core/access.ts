@@ -94,6 +94,11 @@ export function lacksAdmin(rights: Rights | undefined): boolean {
   return rights?.allows({ action: "admin" }) === false;
 }
 
+/** The secret with the settings that a `replicated` service's server has. */
+export const APPLIED_SECRET = "REPLICATED_SERVER";
+/** The secret with those that it is to get. */
+export const WANTED_SECRET = "REPLICATED_WANTED";
+
 /** The prefix of the queues and schedules of programs with `cron`. */
 export const CRON_PREFIX = "muster.cron:";
 

@@ -24,7 +24,6 @@
 export type * from "./app_secrets.ts";
 export { SECRET_BYTES, SECRET_REQUEST_MS } from "./limits.ts";
 export {
-  APPLIED_SECRET,
   checkSecretName,
   SECRETS_SERVICE,
   type SecretsGrowth,
@@ -33,7 +32,6 @@ export {
   type SecretsSet,
   type SecretsStaged,
   type SecretView,
-  WANTED_SECRET,
 } from "./requests.ts";
 export * from "./secrets.ts";
 export {

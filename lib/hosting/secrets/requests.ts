@@ -1,10 +1,12 @@
 import {
+  APPLIED_SECRET,
   ClusterError,
   isInteger,
   isJsonObject,
   type JsonObject,
   needToDeploy,
   utf8Bytes,
+  WANTED_SECRET,
 } from "../../base/core/mod.ts";
 import {
   boolean,
@@ -199,11 +201,6 @@ export const SECRET_VALUES_SERVICE = singleService("muster.secret-values", { fro
   request: object({ app, versions }, { isolates: boolean }),
   reply: reply<SecretValues>(),
 });
-
-/** The secret with the settings that a `replicated` service's server has. */
-export const APPLIED_SECRET = "REPLICATED_SERVER";
-/** The secret with those that it is to get. */
-export const WANTED_SECRET = "REPLICATED_WANTED";
 
 /** Whether a secret holds a server's settings, which the master applies as its superuser. */
 export function isPrivileged(name: string): boolean {

@@ -3,7 +3,7 @@
  * passwords out of the table of operations. And a deploy token, which has no right to a server, can
  * compare them with its file.
  */
-import { APPLIED_SECRET, WANTED_SECRET } from "../../secrets/mod.ts";
+import { APPLIED_SECRET, WANTED_SECRET } from "../../../base/core/mod.ts";
 
 export { APPLIED_SECRET, WANTED_SECRET };
 
