@@ -126,11 +126,14 @@ export class GroupRecord {
     this.#isSaveQueued = false;
     if (this.#groups.size === 0) return await Deno.remove(this.#path);
     const rows = await processTable();
-    const identityOf = (wanted?: number) => rows.find(({ pid }) => pid === wanted)?.identity;
-    const owner = identityOf(Deno.pid);
+    const identities = new Map<number | undefined, string>(
+      rows.map(({ pid, identity }) => [pid, identity]),
+    );
+    const byGroup = Map.groupBy(rows, ({ group }) => group);
+    const owner = identities.get(Deno.pid);
     const groups = [...this.#groups].map(([leader, { guard, ...stop }]): RecordedGroup => {
-      const members = rows.filter(({ group }) => group === leader).map(({ identity }) => identity);
-      return { leader, ...stop, owner, guard: identityOf(guard), members };
+      const members = byGroup.get(leader)?.map(({ identity }) => identity) ?? [];
+      return { leader, ...stop, owner, guard: identities.get(guard), members };
     });
     await Deno.writeTextFile(`${this.#path}.new`, JSON.stringify(groups), { mode: 0o600 });
     await Deno.rename(`${this.#path}.new`, this.#path);

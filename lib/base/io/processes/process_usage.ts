@@ -39,7 +39,7 @@ export async function usageOf(
   const programs = new Map<number, number>();
   for (const [leader, tree] of trees) {
     if (!sandboxes.has(leader)) continue;
-    const { wrappers, program } = sandboxProcesses(rows, leader);
+    const { wrappers, program } = sandboxProcesses(tree, leader);
     if (program === undefined) continue;
     programs.set(leader, program.pid);
     trees.set(leader, tree.filter((row) => !wrappers.includes(row)));

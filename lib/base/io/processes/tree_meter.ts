@@ -47,19 +47,21 @@ export class TreeMeter {
    * with it before, and the descendants of all those.
    */
   treesOf(rows: readonly ProcessRow[], leaders: readonly number[]): Map<number, ProcessRow[]> {
-    const running = new Set(rows.map(({ identity }) => identity));
+    const running = new Map(rows.map((row) => [row.identity, row]));
     for (const [leader, { discounts }] of this.#states) {
-      if (running.isDisjointFrom(discounts)) this.#states.delete(leader);
+      if (!discounts.keys().some((each) => running.has(each))) this.#states.delete(leader);
     }
     const trees = new Map<number, ProcessRow[]>();
     const children = Map.groupBy(rows, ({ parent }) => parent);
+    const groups = Map.groupBy(rows, ({ group }) => group);
+    const sessions = Map.groupBy(rows, ({ session }) => session);
+    const identities = identitiesOf(rows);
     for (const leader of leaders) {
-      const present = identityOf(rows, leader);
+      const present = identities.get(leader);
       if (present && present !== this.#states.get(leader)?.leader) this.#states.delete(leader);
-      const known = this.#states.get(leader)?.discounts;
-      const roots = rows.filter(({ group, session, identity }) =>
-        group === leader || session === leader || known?.has(identity)
-      );
+      const known = [...this.#states.get(leader)?.discounts.keys() ?? []]
+        .flatMap((identity) => running.get(identity) ?? []);
+      const roots = [...groups.get(leader) ?? [], ...sessions.get(leader) ?? [], ...known];
       if (roots.length > 0) trees.set(leader, withDescendants(roots, children));
     }
     return trees;
@@ -96,9 +98,10 @@ export class TreeMeter {
     });
     const files = await read(paths);
     const usage = new Map<number, ProcessUsage>();
+    const identities = identitiesOf(rows);
     for (const [leader, tree] of trees) {
       const settled = tree.filter(isSettled).sort(byAge);
-      const residentBytes = this.#memoryOf(leader, identityOf(rows, leader), settled, files, now);
+      const residentBytes = this.#memoryOf(leader, identities.get(leader), settled, files, now);
       const cpuMs = sum(tree.map((row) => row.cpuMs + (row.reapedCpuMs ?? 0)));
       usage.set(leader, { residentBytes, cpuMs });
     }
@@ -143,8 +146,8 @@ export class TreeMeter {
   }
 }
 
-function identityOf(rows: readonly ProcessRow[], id: number): string | undefined {
-  return rows.find(({ pid }) => pid === id)?.identity;
+function identitiesOf(rows: readonly ProcessRow[]): Map<number, string> {
+  return new Map(rows.map(({ pid, identity }) => [pid, identity]));
 }
 
 function withDescendants(
