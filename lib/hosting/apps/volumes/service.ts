@@ -13,7 +13,13 @@ import { MOVE_NEEDS_UPGRADE } from "../../../base/previous_release/mod.ts";
 import type { ServedCall } from "../../../base/rpc/mod.ts";
 import { ChunkWriter } from "../../../base/streams/mod.ts";
 import { setupStateOf } from "./first_start.ts";
-import { MOVE_POLL_MS, PREVIOUS_COPIES, SIZE_REST_FACTOR, VOLUME_SIZE_MS } from "./limits.ts";
+import {
+  MOVE_POLL_MS,
+  PREVIOUS_COPIES,
+  SIZE_MS_PER_VOLUME,
+  SIZE_REST_FACTOR,
+  VOLUME_SIZE_MS,
+} from "./limits.ts";
 import type { MemberVolumes } from "./member_volumes.ts";
 import type { Inventory, VolumePlace } from "../volume_inventory.ts";
 import type { VolumeRequest } from "../data_services.ts";
@@ -286,7 +292,11 @@ export class VolumeService {
       const startedAt = clock.now();
       const setting = this.#volumes.disk.toolSetting(place, this.#processes, signal);
       const bytes = await setting.then(diskUsage, () => null);
-      const restMs = Math.max(VOLUME_SIZE_MS, SIZE_REST_FACTOR * (clock.now() - startedAt));
+      const restMs = Math.max(
+        VOLUME_SIZE_MS,
+        SIZE_MS_PER_VOLUME * this.#sizes.size,
+        SIZE_REST_FACTOR * (clock.now() - startedAt),
+      );
       Object.assign(size, { bytes, freshUntil: clock.now() + restMs, isCounting: false });
     }));
     return size;

@@ -27,6 +27,8 @@ export interface ToolSetting {
   readonly directory: string;
   /** Stops it. */
   readonly signal: AbortSignal;
+  /** See `ProgramStart.isProbe`. */
+  readonly isProbe?: boolean;
 }
 
 /** The standard streams of a tool. */
@@ -127,13 +129,16 @@ export async function diskUsage(setting: ToolSetting): Promise<number | null> {
   let text = "";
   const output = (bytes: Uint8Array) => void (text += new TextDecoder().decode(bytes));
   // It fails if a file is deleted meanwhile, but still prints the total.
-  await runInDirectory(setting, ["du", "-sk", "."], { output }).catch(() => {});
+  await runInDirectory({ ...setting, isProbe: true }, ["du", "-sk", "."], { output }).catch(
+    () => {},
+  );
   return /^\d+\s/.test(text) ? 1_024 * parseInt(text) : null;
 }
 
 /** Runs a tool as its setting says. If that fails, it throws the end of its standard error. */
 export async function runInDirectory(
-  { processes, isIsolated, hasImageUsers, fence, directory: cwd, signal }: ToolSetting,
+  { processes, isIsolated, hasImageUsers, fence, directory: cwd, signal, isProbe = false }:
+    ToolSetting,
   command: readonly string[],
   streams: ToolStreams,
 ): Promise<void> {
@@ -146,7 +151,7 @@ export async function runInDirectory(
   const isolation = isIsolated
     ? { release: cwd, home: cwd, volumes: [], hidesRoot, hasImageUsers, ...fence && { fence } }
     : undefined;
-  const code = await runTool(processes, { command, cwd, env, isolation }, signal, {
+  const code = await runTool(processes, { command, cwd, env, isolation, isProbe }, signal, {
     ...streams,
     errors(bytes) {
       said = lastWords(said + new TextDecoder().decode(bytes), VOLUME_ERROR_CHARACTERS / 2);
