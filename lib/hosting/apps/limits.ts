@@ -51,6 +51,8 @@ export const REPLICA_READY_MS = 1_000;
 export const PLACEMENT_POLL_MS = 500;
 /** Milliseconds between checks of time limits, which are all much longer. */
 export const DEPLOY_TICK_MS = 1_000;
+/** Quiet applications that one such check covers. More take turns, which keeps a master idle. */
+export const APPS_PER_TICK = 100;
 /** Milliseconds between checks that a volume in use is still on the disk: each reads its marker. */
 export const VOLUME_CHECK_MS = 10_000;
 /** Milliseconds for one request to the master, or to the queues: it covers an election. */

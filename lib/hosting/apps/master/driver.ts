@@ -16,8 +16,9 @@ import type { AppCommand, AppTable } from "../app_table.ts";
 import { CronSurvey, withCron } from "../cron/mod.ts";
 import { AppStores } from "../patroni_store/master/mod.ts";
 import { APP_STORE_TABLE } from "../patroni_store/mod.ts";
+import { copiedVolume } from "../copies/mod.ts";
 import { type AppDependencies, appPrincipal, nextEvent } from "../dependencies.ts";
-import { DEPLOY_RETRY_MS, DEPLOY_TICK_MS, GROUP_POLL_MS } from "../limits.ts";
+import { APPS_PER_TICK, DEPLOY_RETRY_MS, DEPLOY_TICK_MS, GROUP_POLL_MS } from "../limits.ts";
 import { type AppRecord, isAdmitted, releaseOf, type Rollout, rolloutOf } from "../records.ts";
 import {
   advance,
@@ -340,10 +341,15 @@ export class Driver {
     const { table, node: { ports: { clock }, events } } = this.#dependencies;
     let isCurrent = false;
     let tickAt = -Infinity;
+    let ticks = 0;
     while (!this.#over.aborted) {
-      const due = isCurrent && clock.now() < tickAt ? this.#due : "all";
+      if (!isCurrent) this.#due = "all";
+      if (this.#due === "all" || clock.now() >= tickAt) {
+        tickAt = clock.now() + DEPLOY_TICK_MS;
+        this.#wake(dueInTick([...table.copy.apps.values()], ticks++));
+      }
+      const due = this.#due;
       this.#due = new Set();
-      if (due === "all") tickAt = clock.now() + DEPLOY_TICK_MS;
       try {
         const apps = isCurrent ? table.copy.apps : await this.read();
         if (!isCurrent) await this.#dependencies.projects().takeOver();
@@ -489,4 +495,13 @@ export class Driver {
       startedAt: Math.floor(clock.wallTime()),
     }, this.roster.hosts());
   }
+}
+
+/** The applications whose time limits are short, and those of the others whose turn it is. */
+export function dueInTick(records: readonly AppRecord[], tick: number): string[] {
+  const turns = Math.ceil(records.length / APPS_PER_TICK);
+  const isUrgent = (record: AppRecord): boolean =>
+    Boolean(rolloutOf(record) ?? record.standby ?? copiedVolume(record) ?? movingVolume(record));
+  return records.filter((record, at) => at % turns === tick % turns || isUrgent(record))
+    .map(({ name }) => name);
 }

@@ -269,7 +269,9 @@ export class WebWorkers {
     const route = this.#route;
     if (this.#sampling !== undefined || route === undefined) return;
     const wasScaling = this.#program.isScaling();
-    this.#sampling = this.#clock.setTimer(TRAFFIC_SAMPLE_MS, () => {
+    // All programs sample at the same moments, so that many of them wake the process no more often.
+    const waitMs = TRAFFIC_SAMPLE_MS - Math.round(this.#clock.now()) % TRAFFIC_SAMPLE_MS;
+    this.#sampling = this.#clock.setTimer(waitMs, () => {
       this.#sampling = undefined;
       const { inFlight, statuses } = (this.#route ?? route).statistics();
       this.#streak?.observe(statuses);
