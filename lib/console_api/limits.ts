@@ -52,8 +52,8 @@ export const REPLY_LINES = 400;
 export const REPORT_EVENTS = 1_200;
 /** Characters of a value in those events: the console reloads them every few seconds. */
 export const REPORT_VALUE_CHARACTERS = 2_048;
-/** Hosts, applications and programs with a history of their usage: under ten megabytes. */
-export const HISTORY_USAGES = 512;
+/** Hosts, applications and programs with a history of their usage: all of 500 applications. */
+export const HISTORY_USAGES = 2_048;
 /** Bytes of a local console's codes and credential: too many to guess, and a link fits a line. */
 export const SIGN_IN_SECRET_BYTES = 16;
 /** Milliseconds that a local console looks for a member, and then pauses: each try may run ssh. */

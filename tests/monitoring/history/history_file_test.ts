@@ -36,7 +36,7 @@ Deno.test("a step adds up counts and keeps peaks, across a restart and a clock c
 Deno.test("the file is bounded, and a flood evicts only what matters less", () =>
   inFolder(async (folder) => {
     const file = new HistoryFile(SYSTEM_FILES, folder);
-    const queues: Figures = new Map(Array.from({ length: 900 }, (_, n) => [`queue 注文${n}`, [n]]));
+    const queues: Figures = new Map(Array.from({ length: 9e3 }, (_, n) => [`queue 注文${n}`, [n]]));
     // This is the last slot of the file.
     file.addFigures(WEEK - MINUTE, MINUTE, queues.set("app shop", [0.5]));
     const alert: Mark = { time: 1, kind: "alert", tone: "bad", label: "", text: "注".repeat(240) };
@@ -44,12 +44,33 @@ Deno.test("the file is bounded, and a flood evicts only what matters less", () =
     file.addMark(alert);
     for (let time = 0; time <= MARKS_PER_KIND; time++) file.addMark(memberMark("a", "down", time));
     await file.settled();
-    assert(Deno.statSync(`${folder}/muster.history`).size < 15e6);
+    assert(Deno.statSync(`${folder}/muster.history`).size < 70e6);
     const again = new HistoryFile(SYSTEM_FILES, folder);
     assertEquals((await again.steps("7d", "app shop"))[0]?.[2][0], 0.5);
     const { member = [], alert: alerts } = Object.groupBy(await again.marks(), ({ kind }) => kind);
     assertEquals([member.length, Math.min(...member.map(({ time }) => time))], [MARKS_PER_KIND, 1]);
     assertEquals(alerts?.map(({ text }) => text.slice(-2)), ["注…"]);
+  }));
+
+Deno.test("a step holds 500 applications with two programs each, also across a restart", () =>
+  inFolder(async (folder) => {
+    const all: Figures = new Map();
+    for (let n = 0; n < 500; n++) {
+      all.set(`app customer${n}-web`, [0.012, 52_428_800, 120, 0, 3.5, 25.1]);
+      for (const name of ["app", "jobs"]) all.set(`program customer${n}-web/${name}`, [0.01, 2e7]);
+    }
+    for (const minute of [0, 1]) {
+      const file = new HistoryFile(SYSTEM_FILES, folder);
+      file.addFigures(WEEK + minute * MINUTE, MINUTE, all);
+      await file.settled();
+    }
+    const file = new HistoryFile(SYSTEM_FILES, folder);
+    for (const app of ["app customer0-web", "app customer499-web"]) {
+      const values = [0.012, 52_428_800, 240, 0, 3.5, 25.1];
+      assertEquals(await file.steps("7d", app), [[WEEK, 2 * MINUTE, values]]);
+    }
+    assertEquals((await file.steps("7d", "program customer499-web/jobs"))[0]?.[2], [0.01, 2e7]);
+    assertEquals(await file.steps("7d", "app other"), [[WEEK, 2 * MINUTE, []]]);
   }));
 
 Deno.test("recording goes on after a full disk, and after the file is deleted", () =>

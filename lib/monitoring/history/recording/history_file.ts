@@ -5,8 +5,15 @@ import {
   isJsonObject,
   type Millis,
   Semaphore,
+  utf8Bytes,
 } from "../../../base/core/mod.ts";
-import { HISTORY_ROW_BYTES, HISTORY_WAITING_TASKS, MARK_BYTES, MARKS_PER_KIND } from "../limits.ts";
+import {
+  HISTORY_OVERFLOW_BYTES,
+  HISTORY_ROW_BYTES,
+  HISTORY_WAITING_TASKS,
+  MARK_BYTES,
+  MARKS_PER_KIND,
+} from "../limits.ts";
 import { isMark, type Mark, MARK_KINDS, type MarkKind } from "../mark.ts";
 import {
   byImportance,
@@ -37,7 +44,8 @@ const RANGE_NAMES = Object.keys(RANGES) as Range[];
  * A member's history: a ring of *marks* (events on the charts) for each kind, and a ring of rows
  * for each *range* (time span, such as 24 hours). A row's time decides its slot, as in RRDtool. So
  * the file cannot outgrow its layout, nothing is ever deleted, and a jump of the clock costs only
- * the rows that are overwritten meanwhile.
+ * the rows that are overwritten meanwhile. The subjects that do not fit a row's slot go to a second
+ * ring, which takes no disk space in a small cluster.
  *
  * Writes happen in the background. One that fails leaves a gap.
  */
@@ -78,11 +86,15 @@ export class HistoryFile {
   steps(range: Range, subject: string, signal?: AbortSignal): Promise<Step[]> {
     return this.#inTurn(async () => {
       signal?.throwIfAborted();
-      const steps: Step[] = [];
-      for await (const { time, recordedMs, subjects } of this.#rows(rowSlots(range))) {
-        steps.push([time, recordedMs, subjects.find(([name]) => name === subject)?.[1] ?? []]);
+      const steps = new Map<number, Step>();
+      for (const ring of rowRings(range)) {
+        for await (const { time, recordedMs, subjects } of this.#rows(ring)) {
+          const values = subjects.find(([name]) => name === subject)?.[1];
+          if (values || !steps.has(time)) steps.set(time, [time, recordedMs, values ?? []]);
+        }
+        if (steps.values().every(([, , values]) => values.length > 0)) break;
       }
-      return steps;
+      return [...steps.values()];
     });
   }
 
@@ -98,7 +110,7 @@ export class HistoryFile {
   lastRecorded(now: number): Promise<number> {
     return this.#inTurn(async () => {
       const times = (await this.#marksOf("member")).map((mark) => mark?.time ?? 0);
-      for await (const { until } of this.#rows(rowSlots("3h"))) times.push(until);
+      for await (const { until } of this.#rows(rowRings("3h")[0])) times.push(until);
       return Math.max(0, ...times.filter((time) => time < now));
     });
   }
@@ -127,9 +139,13 @@ export class HistoryFile {
       all.set(subject, combine(subject, "time", all.get(subject) ?? [], values));
     }
     const recordedMs = (before?.recordedMs ?? 0) + durationMs;
-    const row = fitted({ time, until: from + durationMs, recordedMs, subjects: byImportance(all) });
-    this.#latest.set(range, row);
-    await this.#file.write(rowSlots(range), slot, row);
+    const row = { time, until: from + durationMs, recordedMs, subjects: byImportance(all) };
+    const [first, second] = rowRings(range);
+    const head = fitted(row, first);
+    const rest = fitted({ ...row, subjects: row.subjects.slice(head.subjects.length) }, second);
+    this.#latest.set(range, { ...row, subjects: [...head.subjects, ...rest.subjects] });
+    await this.#file.write(first, slot, head);
+    if (rest.subjects.length > 0) await this.#file.write(second, slot, rest);
   }
 
   /** A step's row so far. It is read from the disk only after a restart or a clock change. */
@@ -137,9 +153,12 @@ export class HistoryFile {
     const latest = this.#latest.get(range);
     if (latest?.time === time) return latest;
     if (latest?.time === time - RANGES[range].stepMs) return undefined;
-    const { at, slotBytes } = rowSlots(range);
-    const rows = this.#rows({ at: at + slot * slotBytes, count: 1, slotBytes });
-    return (await Array.fromAsync(rows)).find((row) => row.time === time);
+    const parts: Row[] = [];
+    for (const { at, slotBytes } of rowRings(range)) {
+      const rows = this.#rows({ at: at + slot * slotBytes, count: 1, slotBytes });
+      for await (const row of rows) if (row.time === time) parts.push(row);
+    }
+    return parts[0] && { ...parts[0], subjects: parts.flatMap(({ subjects }) => subjects) };
   }
 
   async *#rows(slots: Slots): AsyncIterable<Row> {
@@ -162,18 +181,24 @@ function markSlots(kind: MarkKind): Slots {
   return { at, count: MARKS_PER_KIND, slotBytes: MARK_BYTES };
 }
 
-function rowSlots(range: Range): Slots {
+/** A range's ring of rows, and that of their overflow. The second rings follow all the first. */
+function rowRings(range: Range): [Slots, Slots] {
+  const rowsOf = (names: readonly Range[]) =>
+    names.reduce((sum, each) => sum + RANGES[each].rows, 0);
+  const earlier = rowsOf(RANGE_NAMES.slice(0, RANGE_NAMES.indexOf(range)));
+  const ring = (start: number, slotBytes: number): Slots => (
+    { at: start + earlier * slotBytes, count: RANGES[range].rows, slotBytes }
+  );
   const marksEnd = HISTORY_ROW_BYTES + MARK_KINDS.length * MARKS_PER_KIND * MARK_BYTES;
-  const earlier = RANGE_NAMES.slice(0, RANGE_NAMES.indexOf(range));
-  const at = earlier.reduce((end, each) => end + RANGES[each].rows * HISTORY_ROW_BYTES, marksEnd);
-  return { at, count: RANGES[range].rows, slotBytes: HISTORY_ROW_BYTES };
+  const rowsEnd = marksEnd + rowsOf(RANGE_NAMES) * HISTORY_ROW_BYTES;
+  return [ring(marksEnd, HISTORY_ROW_BYTES), ring(rowsEnd, HISTORY_OVERFLOW_BYTES)];
 }
 
-/** A row without the last subjects, if they do not fit its slot. */
-function fitted(row: Row): Row {
+/** A row without the last subjects, if they do not fit a slot. */
+function fitted(row: Row, { slotBytes }: Slots): Row {
   const subjects = [...row.subjects];
-  for (let excess = storedBytes(row) - HISTORY_ROW_BYTES; excess > 0;) {
-    excess -= JSON.stringify(subjects.pop()).length;
+  for (let excess = storedBytes(row) - slotBytes; excess > 0;) {
+    excess -= utf8Bytes(`${JSON.stringify(subjects.pop())},`);
   }
   return { ...row, subjects };
 }
