@@ -30,6 +30,8 @@ export const OUTPUT_LINE_CHARACTERS = 240;
 export const FAILURE_CHARACTERS = 1_000;
 /** Programs of an application in a report: those of a release, and cron runs of earlier ones. */
 export const REPORTED_PROGRAMS = 256;
+/** Bytes of whole outcomes in a report: the rest of a frame is for 500 applications. */
+export const REPORTED_OUTCOME_BYTES = 262_144;
 /** Characters of a member's tags in its report: more than gossip carries. */
 export const REPORTED_TAGS_CHARACTERS = 16_384;
 

@@ -23,6 +23,7 @@ import type { AppRelays } from "./app_relays.ts";
 import type { AgentDependencies } from "./dependencies.ts";
 import { LocalApp } from "./local_app.ts";
 import type { LocalState } from "./local_state.ts";
+import { withFittingOutputs } from "./program_reports.ts";
 import { Reconciler } from "./reconciler.ts";
 
 /** The version of the saved state. */
@@ -331,7 +332,7 @@ export class Agent {
     let stamp: string | null = null;
     for (let sequence = 0, failures = 0; !this.#over.signal.aborted; sequence++) {
       const { signal } = this.#poll = new AbortController();
-      const reports = this.#reports();
+      const reports = withFittingOutputs(this.#reports());
       try {
         const portProblems = this.#dependencies.peers.problems();
         const request = {

@@ -24,7 +24,7 @@
  * | its host names and paths, until it has started  | `app_sites.ts`       |
  * | its clients, while it moves to its standby      | `app_move.ts`        |
  * | what all these need of the node                 | `dependencies.ts`    |
- * | whether its programs are ready                  | `program_reports.ts` |
+ * | its programs and outcomes in a report           | `program_reports.ts` |
  * | running a hook                                  | `hook.ts`            |
  *
  * @module
