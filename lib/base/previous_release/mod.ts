@@ -29,4 +29,4 @@ export {
   withVersionMarks,
 } from "./deploys.ts";
 export { ISOLATES_BY_DEFAULT } from "./isolation.ts";
-export { ASK_AGAIN_IF_ISOLATED } from "./secret_values.ts";
+export { ASK_AGAIN_IF_ISOLATED, PREVIOUS_SECRETS } from "./secret_values.ts";

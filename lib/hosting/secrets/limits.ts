@@ -2,13 +2,13 @@
 export const SECRET_NAME_CHARACTERS = 128;
 /** Bytes of a value: room for a certificate chain, and half of what Linux allows a variable. */
 export const SECRET_BYTES = 65_536;
-/** Secrets per cluster: their names must fit the first line of a backup. */
-export const SECRETS = 1_024;
+/** Secrets per cluster: as many short ones as fit `SECRETS_BYTES`, and their list fits a frame. */
+export const SECRETS = 4_096;
 /** Bytes of all encrypted versions as JSON: one command re-encrypts them, and etcd has one key. */
 export const SECRETS_BYTES = 786_432;
-/** Secrets that tokens without `admin` may give one application: a quarter of all. */
-export const APP_SECRETS = SECRETS / 4;
-/** Bytes of those, likewise. Two of the largest fit. */
+/** Secrets that tokens without `admin` may give one application: more than a `.env` file has. */
+export const APP_SECRETS = 256;
+/** Bytes of those: a quarter of all. Two of the largest fit. */
 export const APP_SECRETS_BYTES = SECRETS_BYTES / 4;
 /** Further bytes for versions that are being replaced: the largest fits, and all fit a frame. */
 export const SECRETS_RESERVE_BYTES = 131_072;

@@ -11,7 +11,7 @@ import type { Leadership } from "../../cluster/consensus/mod.ts";
 import type { NodeContext, Part, SystemServices } from "../../base/part/mod.ts";
 import type { MemberCalls, ServedCall } from "../../base/rpc/mod.ts";
 import type { SealedData, SealRecord, VoterKeys } from "../../cluster/security/mod.ts";
-import type { AgreedTable, SharedState } from "../../cluster/state/mod.ts";
+import type { AgreedTable, ClusterVersion, SharedState } from "../../cluster/state/mod.ts";
 import type {
   AppSecrets,
   SecretOrigin,
@@ -48,6 +48,8 @@ export interface SecretsParts {
   readonly consensus: Leadership;
   /** The shared state. */
   readonly state: SharedState;
+  /** The cluster version. */
+  readonly version: ClusterVersion;
   /** Calls to specific members. */
   readonly rpc: { readonly client: MemberCalls };
 }
@@ -87,7 +89,7 @@ export class Secrets implements Part, AppSecrets, SealedData {
     this.#users = users;
     this.#table = table;
     const inUse = (app: string) => users.inUse(app);
-    const parts = { clock: node.ports.clock, table, keys, inUse };
+    const parts = { clock: node.ports.clock, table, keys, inUse, version: below.version };
     this.#writer = new SecretsWriter(parts, this.#over.signal);
     below.consensus.onApplied.subscribe(() => this.#follow());
   }

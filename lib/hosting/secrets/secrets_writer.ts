@@ -1,6 +1,7 @@
 import { type Clock, ClusterError, sleep, utf8Bytes } from "../../base/core/mod.ts";
+import { PREVIOUS_SECRETS } from "../../base/previous_release/mod.ts";
 import type { VoterKeys } from "../../cluster/security/mod.ts";
-import type { AgreedTable } from "../../cluster/state/mod.ts";
+import type { AgreedTable, ClusterVersion } from "../../cluster/state/mod.ts";
 import { CommandError } from "../../cluster/state/store/mod.ts";
 import type { SecretsInUse, SecretValues, SecretVersions, Staging } from "./app_secrets.ts";
 import {
@@ -47,6 +48,7 @@ export interface WriterParts {
   readonly clock: Clock;
   readonly table: AgreedTable<SecretsTable, SecretsWrite>;
   readonly keys: VoterKeys;
+  readonly version: ClusterVersion;
   inUse(app: string): SecretsInUse | undefined;
 }
 
@@ -66,6 +68,7 @@ export class SecretsWriter {
   readonly #clock: Clock;
   readonly #table: AgreedTable<SecretsTable, SecretsWrite>;
   readonly #keys: VoterKeys;
+  readonly #version: ClusterVersion;
   readonly #inUse: (app: string) => SecretsInUse | undefined;
   readonly #signal: AbortSignal;
   #last: Promise<unknown> = Promise.resolve();
@@ -74,10 +77,11 @@ export class SecretsWriter {
   #offered: SecretsKey | undefined;
 
   /** `signal` ends waits when the node stops. */
-  constructor({ clock, table, keys, inUse }: WriterParts, signal: AbortSignal) {
+  constructor({ clock, table, keys, version, inUse }: WriterParts, signal: AbortSignal) {
     this.#clock = clock;
     this.#table = table;
     this.#keys = keys;
+    this.#version = version;
     this.#inUse = inUse;
     this.#signal = signal;
   }
@@ -397,6 +401,9 @@ export class SecretsWriter {
         "The secrets are nearly full, and values in use are kept until their rollout " +
         "has succeeded: change fewer at a time, or delete some";
       throw new ClusterError("NO_SPACE", reason);
+    }
+    if (latestOf([...rows.values()]).length > PREVIOUS_SECRETS) {
+      await this.#version.require(9, `Storing over ${PREVIOUS_SECRETS} secrets`);
     }
     if (key === undefined || key === table.key) return void await this.#table.propose(write);
     const isExposed = this.#keys.authority?.isBreak === true;

@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { ClusterError, type Json, type JsonObject } from "../../../lib/base/core/mod.ts";
+import { ClusterVersion } from "../../../lib/cluster/state/mod.ts";
 import { REPLACED_KEPT_MS, SECRET_BYTES, SECRETS } from "../../../lib/hosting/secrets/limits.ts";
 import {
   SECRETS_SERVICE,
@@ -10,6 +11,7 @@ import {
   type SecretView,
 } from "../../../lib/hosting/secrets/mod.ts";
 import { type SecuredMember, SecuredWorld } from "../../sim/secured_world.ts";
+import { inject } from "../apps/deploy_world.ts";
 
 const WITHIN_MS = 60_000;
 
@@ -302,4 +304,22 @@ Deno.test("after a restore, a secret is set without rolling the release that was
   assertEquals((await world.list()).map(({ liveVersion }) => liveVersion), [null]);
   const { secrets } = world.master;
   assertEquals([secrets.has("shop", { A: 7 }), secrets.has("shop", { A: 8 })], [false, true]);
+});
+
+Deno.test("500 applications have six secrets each, once no member runs 0.8.0", async () => {
+  const world = await SecretsWorld.of(1);
+  const set = (batch: number) => {
+    const names = Array.from({ length: 1_000 }, (_, at) => `DATABASE_URL_${batch}_${at}`);
+    return world.set(Object.fromEntries(names.map((name) => [name, "x".repeat(60)])));
+  };
+  await set(0);
+  {
+    const behind = new ClusterError("NOT_READY", "upgrade", { retryable: false });
+    using _old = inject(ClusterVersion.prototype, "require", () => () => Promise.reject(behind));
+    assertEquals((await refusal(set(1))).startsWith("NOT_READY"), true);
+    await world.set({ STILL_FITS: "x" });
+  }
+  await set(1);
+  await set(2);
+  assertEquals((await world.list()).length, 3_001);
 });
