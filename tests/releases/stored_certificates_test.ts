@@ -28,11 +28,16 @@ class Masters {
     const { clock } = this;
     const table = new CertificateTable();
     table.restore({ of: (type: string) => JSON.parse(this.#snapshot)[type] ?? [] });
-    const store = new CertificateStore(clock, {
-      copy: table,
-      read: () => table,
-      propose: (write: object) => table.apply(write),
-    }, { ...FAKE_KEYS, authority: { pin: "first", isBreak: false } });
+    const store = new CertificateStore(
+      clock,
+      {
+        copy: table,
+        read: () => table,
+        propose: (write: object) => table.apply(write),
+      },
+      { ...FAKE_KEYS, authority: { pin: "first", isBreak: false } },
+      () => 1,
+    );
     if (this.#snapshot === "{}") await store.setup(SETTINGS, false);
     await new Orders({
       clock,

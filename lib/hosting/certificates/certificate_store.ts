@@ -1,15 +1,21 @@
 import { type Clock, ClusterError, retry } from "../../base/core/mod.ts";
 import type { VoterKeys } from "../../cluster/security/mod.ts";
 import type { AgreedTable } from "../../cluster/state/mod.ts";
-import type {
-  Account,
-  CertificatesWrite,
-  CertificateTable,
-  Change,
-  HostRow,
-  StoredCertificate,
+import {
+  type Account,
+  type CertificatesWrite,
+  type CertificateTable,
+  type Change,
+  type HostRow,
+  patchBetween,
+  type StoredCertificate,
 } from "./certificate_table.ts";
-import { CERTS_CHECK_MS, CERTS_REQUEST_MS, CERTS_RETIRED_KEYS } from "./limits.ts";
+import {
+  CERTIFICATE_BATCH,
+  CERTS_CHECK_MS,
+  CERTS_REQUEST_MS,
+  CERTS_RETIRED_KEYS,
+} from "./limits.ts";
 import { afterSetup } from "./schedule.ts";
 import type { CaSettings } from "./types.ts";
 import { CERTIFICATE_OBSTACLES, type CertificateObstacle } from "./obstacles.ts";
@@ -34,13 +40,16 @@ export interface ExportedCertificates {
 
 /** The table, with the encryption of its private keys. Only the master writes. */
 export class CertificateStore {
+  /** How many names the table may have. */
+  readonly capacity: () => number;
   readonly #clock: Clock;
   readonly #table: Table;
   readonly #keys: VoterKeys;
   /** A key that was offered but not proposed. Offering it again leaves no pile of unused keys. */
   #offered: Account["key"] | undefined;
 
-  constructor(clock: Clock, table: Table, keys: VoterKeys) {
+  constructor(clock: Clock, table: Table, keys: VoterKeys, capacity: () => number) {
+    this.capacity = capacity;
     this.#clock = clock;
     this.#table = table;
     this.#keys = keys;
@@ -75,7 +84,12 @@ export class CertificateStore {
       const table = await this.#table.read();
       const change = decide(table);
       if (change === undefined) return change;
-      await this.#table.propose({ type: "certificates-write", base: table.revision, ...change });
+      const { put = [], ...rest }: Change = change;
+      const patchOf = (row: HostRow) =>
+        [row.host, patchBetween(table.rows.get(row.host), row)] as const;
+      const rows = put.length > CERTIFICATE_BATCH ? { patches: put.map(patchOf) } : { put };
+      const base = table.revision;
+      await this.#table.propose({ type: "certificates-write", base, ...rest, ...rows });
       return change;
     }, {
       pauseMs: CERTS_CHECK_MS,
@@ -129,14 +143,21 @@ export class CertificateStore {
   async import({ settings, accountKey, certificates }: ExportedCertificates): Promise<void> {
     if ((await this.#table.read()).account !== undefined) return;
     const key = await this.#newKey();
-    const put = certificates.map(({ host, key: own, ...fields }): HostRow => ({
+    const rows = certificates.slice(0, this.capacity()).map((
+      { host, key: own, ...fields },
+    ): HostRow => ({
       host,
       attempts: 0,
       certificate: { ...fields, sealed: this.#keys.encrypt(key, own, host) },
     }));
     const sealed = accountKey && this.#keys.encrypt(key, accountKey, ACCOUNT_CONTEXT);
     const account = { settings, key, retired: [], ...sealed && { sealed } };
-    await this.change((table) => table.account === undefined ? { account, put } : undefined);
+    // The account comes with the last batch, so that an import that is interrupted begins again.
+    do {
+      const put = rows.splice(0, CERTIFICATE_BATCH);
+      const change = { put, ...rows.length === 0 && { account } };
+      await this.change((table) => table.account === undefined ? change : undefined);
+    } while (rows.length > 0);
   }
 
   /** Re-encrypts after a rotation of the cluster's CA. After a theft, all keys are replaced. */

@@ -80,6 +80,8 @@ export interface Change {
 export interface CertificatesWrite extends Change {
   readonly type: "certificates-write";
   readonly base: number;
+  /** In the place of a `put` that exceeds a frame: a merge patch (RFC 7396) for each name. */
+  readonly patches?: readonly (readonly [host: string, patch: unknown])[];
 }
 
 /** The replicated table of certificates. Backups omit it. */
@@ -89,9 +91,10 @@ export const CERTIFICATE_TABLE: TableKind = {
   sections: ["certificates", "certificates-account"],
   commands: {
     "certificates-write": {
-      parse: ({ base, account = {}, put = [], drop = [] }) =>
+      parse: ({ base, account = {}, put = [], drop = [], patches = [] }) =>
         isInteger(base, 0) && isJsonObject(account) && Array.isArray(drop) && Array.isArray(put) &&
-          put.every((row) => isJsonObject(row) && typeof row["host"] === "string")
+          put.every((row) => isJsonObject(row) && typeof row["host"] === "string") &&
+          Array.isArray(patches) && patches.every(Array.isArray)
           ? undefined
           : bad("A change of certificates needs a revision, and rows with a host"),
     },
@@ -105,7 +108,9 @@ export class CertificateTable implements ReplicatedTable {
   account: Account | undefined;
   readonly rows: Map<string, HostRow> = new Map();
 
-  apply({ base, account, put = [], drop = [] }: CertificatesWrite): object | CommandError {
+  apply(
+    { base, account, put = [], drop = [], patches = [] }: CertificatesWrite,
+  ): object | CommandError {
     if (base !== this.revision) {
       return new CommandError("COMPARE_FAILED", "The certificates changed meanwhile: try again");
     }
@@ -113,6 +118,9 @@ export class CertificateTable implements ReplicatedTable {
     this.account = account ?? this.account;
     for (const host of drop) this.rows.delete(host);
     for (const row of put) this.rows.set(row.host, row);
+    for (const [host, patch] of patches) {
+      this.rows.set(host, patched(this.rows.get(host), patch) as HostRow);
+    }
     return { type: "done", changed: true };
   }
 
@@ -132,4 +140,19 @@ export class CertificateTable implements ReplicatedTable {
     this.revision = revision;
     this.account = account ?? undefined;
   }
+}
+
+/** The merge patch that makes `after` of `before`. */
+export function patchBetween(before: unknown, after: unknown): unknown {
+  if (!isJsonObject(before) || !isJsonObject(after)) return after ?? null;
+  const changed = Object.keys({ ...before, ...after }).filter((key) => before[key] !== after[key]);
+  return Object.fromEntries(changed.map((key) => [key, patchBetween(before[key], after[key])]));
+}
+
+function patched(before: unknown, patch: unknown): unknown {
+  if (!isJsonObject(before) || !isJsonObject(patch)) return patch;
+  const fields = Object.entries({ ...before, ...patch }).filter(([, value]) => value !== null);
+  return Object.fromEntries(
+    fields.map(([key, value]) => [key, key in patch ? patched(before[key], value) : value]),
+  );
 }

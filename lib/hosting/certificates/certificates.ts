@@ -9,7 +9,7 @@ import {
 } from "../../base/part/mod.ts";
 import type { MemberCalls, ServedCall } from "../../base/rpc/mod.ts";
 import type { SealRecord, VoterKeys } from "../../cluster/security/mod.ts";
-import type { Hold, SharedState } from "../../cluster/state/mod.ts";
+import type { ClusterVersion, Hold, SharedState } from "../../cluster/state/mod.ts";
 import type { Certify, Challenge } from "../web/mod.ts";
 import { CertificateStore } from "./certificate_store.ts";
 import {
@@ -17,7 +17,13 @@ import {
   type CertificatesWrite,
   type CertificateTable,
 } from "./certificate_table.ts";
-import { CERTS_CALL_MS, CERTS_CHECK_MS, CERTS_REQUEST_MS } from "./limits.ts";
+import {
+  CERTIFICATE_BATCH,
+  CERTIFIED_NAMES,
+  CERTS_CALL_MS,
+  CERTS_CHECK_MS,
+  CERTS_REQUEST_MS,
+} from "./limits.ts";
 import { LocalRoutes } from "./local_routes.ts";
 import { Orders } from "./orders.ts";
 import {
@@ -44,6 +50,8 @@ export interface CertificatesParts {
   readonly consensus: Leadership;
   /** The shared state. */
   readonly state: SharedState;
+  /** The cluster version. */
+  readonly version: ClusterVersion;
   /** Whether the cluster is held after a restore. */
   readonly hold: Hold;
   /** Calls to specific members. */
@@ -91,7 +99,9 @@ export class Certificates implements Part, AppCertificates {
     this.#keys = keys;
     this.#below = below;
     this.#users = users;
-    this.#store = new CertificateStore(clock, table, keys);
+    const capacity = () =>
+      below.state.log && below.version.known >= 9 ? CERTIFIED_NAMES : CERTIFICATE_BATCH;
+    this.#store = new CertificateStore(clock, table, keys, capacity);
     this.#orders = new Orders({
       clock,
       store: this.#store,
@@ -142,9 +152,14 @@ export class Certificates implements Part, AppCertificates {
     return this.#store.obstacle;
   }
 
-  /** See {@linkcode AppCertificates.viewsOf}. */
-  viewsOf(app: string): CertificateView[] {
-    return this.#orders.views().filter(({ apps }) => apps.includes(app));
+  /** See {@linkcode AppCertificates.views}. */
+  views(): CertificateView[] {
+    return this.#orders.views();
+  }
+
+  /** See {@linkcode AppCertificates.capacity}. */
+  capacity(): number {
+    return this.#store.capacity();
   }
 
   /** See {@linkcode AppCertificates.has}. */

@@ -1,6 +1,8 @@
-/** Names with a certificate per cluster: one command re-encrypts them all, and etcd has one key. */
-export const CERTIFIED_NAMES = 100;
-/** Characters of a chain as PEM: a leaf and three intermediates, and all names fit a frame. */
+/** Names with a certificate per cluster: two for each application. One command has all their keys. */
+export const CERTIFIED_NAMES = 1_000;
+/** Whole certificates in a frame. The etcd backend has one key, and so no more names; as has 0.8.0. */
+export const CERTIFICATE_BATCH = 100;
+/** Characters of a chain as PEM: a leaf and three intermediates, and a batch fits a frame. */
 export const CHAIN_CHARACTERS = 7_680;
 /** Characters of `--directory-ca`: a private CA's few roots. */
 export const DIRECTORY_CA_CHARACTERS = 16_384;
@@ -24,7 +26,7 @@ export const CA_PAUSE_MAX_MS = 60_000;
 export const CA_POLL_MS = 1_000;
 /** Milliseconds for one attempt, during which the other names wait. */
 export const ORDER_MS = 120_000;
-/** Characters of an order's URL: several times the usual, and all names still fit a frame. */
+/** Characters of an order's URL: several times the usual, and a batch still fits a frame. */
 export const ORDER_URL_CHARACTERS = 512;
 /** Milliseconds before a stalled order is replaced: fewer than five duplicates in a week. */
 export const ORDER_KEPT_MS = 172_800_000;

@@ -1,6 +1,6 @@
 import { type Clock, sleep } from "../../base/core/mod.ts";
 import type { CertifiedRoute, Challenge } from "../web/mod.ts";
-import { CERTIFIED_NAMES, CERTS_CHECK_MS, CERTS_REFRESH_MS } from "./limits.ts";
+import { CERTIFICATE_BATCH, CERTS_CHECK_MS, CERTS_REFRESH_MS } from "./limits.ts";
 import type { ChallengeReply, Handed, Held } from "./requests.ts";
 
 /** Gets the certificates that are newer than those held; `undefined` if no member can answer. */
@@ -67,7 +67,7 @@ export class LocalRoutes {
     const issuedAt = (host: string) => this.#held.get(host)?.issuedAt ?? 0;
     const held = hosts.map((host) => ({ host, issuedAt: issuedAt(host) }));
     while (held.length > 0) {
-      const asked = held.splice(0, CERTIFIED_NAMES);
+      const asked = held.splice(0, CERTIFICATE_BATCH);
       const newer = await this.#fetch(asked);
       if (newer === undefined) continue;
       for (const { host } of asked) this.#answered.add(host);

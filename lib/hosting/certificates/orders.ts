@@ -3,7 +3,7 @@ import { heldError } from "../../cluster/state/mod.ts";
 import type { Challenge } from "../web/mod.ts";
 import { ACCOUNT_CONTEXT, type CertificateStore } from "./certificate_store.ts";
 import type { HostRow } from "./certificate_table.ts";
-import { ACME_LOAD_MS, CERTIFIED_NAMES, ORDER_MS, RENEWAL_CHECK_RETRY_MS } from "./limits.ts";
+import { ACME_LOAD_MS, ORDER_MS, RENEWAL_CHECK_RETRY_MS } from "./limits.ts";
 import {
   begun,
   dueAt,
@@ -109,7 +109,7 @@ export class Orders {
   async #upkeep(): Promise<undefined> {
     const { clock, store, wanted } = this.#parts;
     await store.rotate();
-    const unused = () => forgotten(store.copy.rows, wanted(), clock.wallTime());
+    const unused = () => forgotten(store.copy.rows, wanted(), clock.wallTime(), store.capacity());
     if (unused().length > 0) await store.change(() => ({ drop: unused() }));
   }
 
@@ -136,8 +136,8 @@ export class Orders {
   async #order(host: string, signal: AbortSignal): Promise<undefined> {
     const { clock, store, publish } = this.#parts;
     const checkRoom = () => {
-      if (store.copy.rows.has(host) || store.copy.rows.size < CERTIFIED_NAMES) return;
-      throw new Error(`A cluster can have certificates for ${CERTIFIED_NAMES} names`);
+      if (store.copy.rows.has(host) || store.copy.rows.size < store.capacity()) return;
+      throw new Error(`A cluster can have certificates for ${store.capacity()} names`);
     };
     checkRoom();
     await publish(host);

@@ -10,7 +10,7 @@ import {
   string,
   tableService,
 } from "../../base/core/shapes/mod.ts";
-import { CERTIFIED_NAMES, DIRECTORY_CA_CHARACTERS } from "./limits.ts";
+import { CERTIFICATE_BATCH, DIRECTORY_CA_CHARACTERS } from "./limits.ts";
 import type { CertificatesView } from "./types.ts";
 
 const SETUP = object({
@@ -51,7 +51,9 @@ export type Handed = Held & { cert: string; key: string };
 
 /** The service through which members get newer certificates and their keys. */
 export const CERT_KEYS_SERVICE = singleService("muster.cert-keys", { from: "member" }, {
-  request: object({ held: array(object({ host: string, issuedAt: integer(0) }), CERTIFIED_NAMES) }),
+  request: object({
+    held: array(object({ host: string, issuedAt: integer(0) }), CERTIFICATE_BATCH),
+  }),
   reply: reply<Handed[]>(),
 });
 

@@ -3,7 +3,6 @@ import type { Millis } from "../../base/core/mod.ts";
 import type { HostRow, StoredCertificate } from "./certificate_table.ts";
 import {
   CA_RETRY_AFTER_MAX_MS,
-  CERTIFIED_NAMES,
   EARLY_RENEWAL_MS,
   ORDER_BACKOFF_MAX_MS,
   ORDER_BACKOFF_MIN_MS,
@@ -154,7 +153,7 @@ export function afterSetup(row: HostRow, isSameCa: boolean): HostRow {
 }
 
 /** The unused names to forget: those with nothing left to keep, and more if others need room. */
-export function forgotten(rows: Rows, wanted: Wanted, now: Millis): string[] {
+export function forgotten(rows: Rows, wanted: Wanted, now: Millis, capacity: number): string[] {
   const keptUntil = (row: HostRow) =>
     Math.max(
       row.certificate?.notAfter ?? 0,
@@ -163,7 +162,7 @@ export function forgotten(rows: Rows, wanted: Wanted, now: Millis): string[] {
     );
   const unused = [...rows.values()].filter(({ host }) => !wanted.has(host))
     .sort((a, b) => keptUntil(a) - keptUntil(b));
-  const excess = wanted.size + unused.length - CERTIFIED_NAMES;
+  const excess = wanted.size + unused.length - capacity;
   return unused.filter((row, index) => index < excess || keptUntil(row) < now).map(({ host }) =>
     host
   );

@@ -50,8 +50,10 @@ export interface AppCertificates {
   awaitedHosts(): string[];
   /** On the master: why no certificate can be ordered now. */
   obstacle(): CertificateObstacle | undefined;
-  /** On the master: the names of an application. */
-  viewsOf(app: string): CertificateView[];
+  /** On the master: every name that is wanted or stored. */
+  views(): CertificateView[];
+  /** How many names may have a certificate. */
+  capacity(): number;
   /** On the master: whether a certificate is stored for a name. */
   has(host: string): boolean;
   /** On the master: deletes these names' certificates and keys, without revoking them. */

@@ -2,7 +2,11 @@
 import { assert, assertEquals, assertMatch, assertNotEquals, assertRejects } from "@std/assert";
 import { CertificateStore } from "../../../lib/hosting/certificates/certificate_store.ts";
 import { CertificateTable } from "../../../lib/hosting/certificates/certificate_table.ts";
-import { CERTIFIED_NAMES, ORDER_MS } from "../../../lib/hosting/certificates/limits.ts";
+import {
+  CERTIFICATE_BATCH,
+  CERTIFIED_NAMES,
+  ORDER_MS,
+} from "../../../lib/hosting/certificates/limits.ts";
 import { Orders } from "../../../lib/hosting/certificates/orders.ts";
 import type {
   Issued,
@@ -10,7 +14,7 @@ import type {
   RenewalInfo,
   Setback,
 } from "../../../lib/hosting/certificates/types.ts";
-import { ClusterError } from "../../../lib/base/core/mod.ts";
+import { ClusterError, FRAME_BYTES } from "../../../lib/base/core/mod.ts";
 import type { VoterKeys } from "../../../lib/cluster/security/mod.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { FAKE_KEYS } from "./fake_keys.ts";
@@ -26,11 +30,21 @@ class World {
   readonly wanted = new Map([[HOST, ["shop"]]]);
   readonly orders: (Order & { at: number })[] = [];
   readonly keys = { ...FAKE_KEYS, authority: { pin: "first", isBreak: false } };
-  readonly store = new CertificateStore(this.clock, {
-    copy: this.table,
-    read: () => Promise.resolve(this.table),
-    propose: (write) => Promise.resolve(this.table.apply(write)),
-  }, this.keys as unknown as VoterKeys);
+  readonly store = new CertificateStore(
+    this.clock,
+    {
+      copy: this.table,
+      read: () => Promise.resolve(this.table),
+      propose: (write) => {
+        const text = JSON.stringify(write);
+        assert(text.length < FRAME_BYTES, "a command fits a frame");
+        return Promise.resolve(this.table.apply(JSON.parse(text)));
+      },
+    },
+    this.keys as unknown as VoterKeys,
+    () => this.capacity,
+  );
+  capacity = CERTIFICATE_BATCH;
   ca: (order: Order) => Issued | Promise<Issued> = () => this.issue();
   publish = (): Promise<string[]> => Promise.resolve([]);
   askRenewal = (): Promise<RenewalInfo> => Promise.resolve({ retryAfterMs: 0 });
@@ -187,12 +201,12 @@ Deno.test("the CA is not asked beyond the quota, without port 80, or for a name 
   world.wanted.clear();
   await world.run(2, DAY);
   world.wanted.set(HOST, ["shop"]);
-  for (let index = 0; index < CERTIFIED_NAMES; index++) world.wanted.set(`${index}.test`, ["shop"]);
-  await world.run(CERTIFIED_NAMES, MINUTE);
+  for (let index = 0; index < world.capacity; index++) world.wanted.set(`${index}.test`, ["shop"]);
+  await world.run(world.capacity, MINUTE);
   assertMatch(await world.step(), /^A cluster can have certificates for \d+ names$/);
   world.wanted.delete(HOST);
   world.publish = () => Promise.reject(new Error("no port"));
-  assertEquals([await world.step(), world.orders.length], ["no port", CERTIFIED_NAMES]);
+  assertEquals([await world.step(), world.orders.length], ["no port", world.capacity]);
 });
 
 Deno.test("there is no default CA: the first setup must name one, and a reset keeps it", async () => {
@@ -296,4 +310,31 @@ Deno.test("a held cluster asks the CA for neither a certificate nor renewal info
   world.isHeld = () => false;
   assertEquals(await world.run(2, DAY), [0]);
   assert(asked > 0);
+});
+
+Deno.test("a full table of certificates is restored, re-encrypted and moved to another CA", async () => {
+  const world = new World();
+  world.capacity = CERTIFIED_NAMES;
+  const certificates = Array.from({ length: 1_000 }, (_, at) => ({
+    host: `www.customer${at}.example.com`,
+    key: `key ${at}`.padEnd(241),
+    chain: `chain ${at}`.padEnd(3_000),
+    notBefore: 0,
+    notAfter: 90 * DAY,
+    issuedAt: 1,
+  }));
+  await world.store.import({ settings: SETTINGS, certificates });
+  const failing = { ...world.table.rows.values().next().value!, attempts: 3, error: "refused" };
+  await world.store.change(() => ({ put: [failing] }));
+
+  world.keys.authority = { pin: "second", isBreak: false };
+  await world.store.rotate();
+  assertEquals(world.table.account?.key.authority, "second");
+  assertEquals((await world.store.export())?.certificates, certificates);
+  assertEquals(world.table.rows.get(failing.host)?.error, "refused");
+
+  await world.store.setup({ ...SETTINGS, directory: "https://other.test/dir" }, false);
+  const stale = certificates.map((each) => ({ ...each, isStale: true as const }));
+  assertEquals((await world.store.export())?.certificates, stale);
+  assertEquals(world.table.rows.get(failing.host)?.error, undefined);
 });

@@ -1,4 +1,5 @@
 import { ClusterError } from "../../../../base/core/mod.ts";
+import type { CertificateView } from "../../../certificates/mod.ts";
 import { PROJECTS_NEED_COMMAND } from "../../../../base/previous_release/mod.ts";
 import { copiedVolume } from "../../copies/mod.ts";
 import {
@@ -69,6 +70,7 @@ export class OperatorRequest {
     const { roster } = this.#driver;
     const { hold, projects } = this.#dependencies;
     const assessment = this.#driver.assess();
+    let certified: readonly CertificateView[] | undefined;
     const view = (
       record: AppRecord,
       volumes: readonly VolumeView[] = [],
@@ -76,7 +78,8 @@ export class OperatorRequest {
       related = [...apps.values()],
     ) => {
       const own = volumes.filter(({ app }) => app === record.name);
-      const certificates = this.#dependencies.certificates()?.viewsOf(record.name);
+      certified ??= this.#dependencies.certificates()?.views();
+      const certificates = certified?.filter(({ apps }) => apps.includes(record.name));
       const shown = appView(
         record,
         related,
