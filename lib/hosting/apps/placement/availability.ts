@@ -1,7 +1,7 @@
 import type { NodeId } from "../../../base/core/mod.ts";
 import { availableFor, type Candidate, type PlacementInput, reportOf } from "./candidates.ts";
 import { isReported } from "./place.ts";
-import type { Placeable, Placement } from "./placement.ts";
+import { entryOf, type Placeable, type Placement } from "./placement.ts";
 import { explain, type MemberReason } from "./reasons.ts";
 
 /**
@@ -155,13 +155,15 @@ function modeOf({ holders = [] }: PlacementInput, program: Placeable): InstanceC
 }
 
 function stateOf(
-  { programs }: PlacementInput,
+  { programs, previous }: PlacementInput,
   member: Candidate,
   program: Placeable,
 ): InstanceState {
+  const report = member.presence === "up" ? reportOf(member, program) : undefined;
+  // What is stopped on all its members stays stopped, also on one that is away or new.
+  if (report === undefined && entryOf(previous, program).stoppedOn) return "stopped";
   if (member.presence !== "up") return member.isSilent ? "unknown" : "down";
   if (program.cron) return member.hasRelease ? "up" : "starting";
-  const report = reportOf(member, program);
   if (report === undefined) {
     if (!member.hasRelease || programs.some(isReported)) {
       return member.hasProblem ? "failing" : "starting";

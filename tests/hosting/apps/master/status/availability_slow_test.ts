@@ -147,3 +147,16 @@ Deno.test("an application may need the servers in its names, unless it only runs
   records.set("pg", { project: "shop" } as never);
   assertEquals(guesses().slice(1), [["pg/postgres"], ["pg/postgres"], []]);
 });
+
+Deno.test("a stopped program is not missing when its member fails", async () => {
+  using world = await DeployWorld.of([1, 2, 3].map(flagsOf));
+  assertRun(await world.deploy({ version: "v1" }, daemons({ web: {} })), 0);
+  await world.succeed("stop", "web");
+  await world.machines.pass(5_000);
+  world.process(3).kill();
+  await world.machines.pass(40_000);
+  assertEquals((await statusOf(world)).problems, []);
+  await world.succeed("start", "web");
+  await world.machines.pass(15_000);
+  assertEquals((await statusOf(world)).problems, ["shop/web is missing 1 of its 3 members"]);
+});
