@@ -78,13 +78,7 @@ export function* webErrors({ members, apps, memory }: Snapshot): Iterable<Sympto
   // A streak means that all of a program's latest requests on a member got a 5xx.
   const streaks = membersByProgram(members, "muster_http_failing", 1);
   const rates = requestsByProgram(members, "muster_http_requests_per_second");
-  // The proxy answers 503 for a program that is stopped, paused or in maintenance.
-  const closed = new Set(
-    apps.value?.apps.flatMap(({ name, placement, maintenance }) =>
-      placement.filter(({ wanted }) => maintenance || wanted === 0)
-        .map(({ program }) => `${name}/${program}`)
-    ),
-  );
+  const closed = closedPrograms(apps);
   for (const [program, serving] of membersByProgram(members, "muster_http_port", 0)) {
     const streak = streaks.get(program);
     const rate = rates.get(program) ?? NO_REQUESTS;
@@ -107,6 +101,16 @@ export function* webErrors({ members, apps, memory }: Snapshot): Iterable<Sympto
       ],
     };
   }
+}
+
+/** The programs for which the proxy answers 503: they are stopped, paused or in maintenance. */
+export function closedPrograms(apps: Snapshot["apps"]): Set<string> {
+  return new Set(
+    apps.value?.apps.flatMap(({ name, placement, maintenance }) =>
+      placement.filter(({ wanted }) => maintenance || wanted === 0)
+        .map(({ program }) => `${name}/${program}`)
+    ),
+  );
 }
 
 /**

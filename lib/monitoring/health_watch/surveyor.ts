@@ -57,7 +57,7 @@ export class Surveyor {
     // A master that is cut off must not report the healthy majority as down.
     await table.read();
     this.#over.throwIfAborted();
-    const trends = this.#counters.trendsAt(clock.now(), snapshot.members);
+    const trends = this.#counters.trendsAt(clock.now(), snapshot);
     const health = this.health = assess({ ...snapshot, memory: { ...this.memory, trends } });
     const { memory, changes } = remember(this.memory, health);
     this.memory = { ...memory, trends };

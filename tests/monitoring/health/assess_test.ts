@@ -330,13 +330,24 @@ Deno.test("on a low-traffic site, lasting errors are a problem, but one burst is
       })
     );
     const counters = new CounterSamples();
-    const trends = surveys.map(({ members }, minute) =>
-      counters.trendsAt(minute * 60_000, members)
-    );
+    const trends = surveys.map((snapshot, minute) => counters.trendsAt(minute * 60_000, snapshot));
     return assess({ ...surveys.at(-1)!, memory: { ...NO_MEMORY, trends: trends.at(-1)! } })
       .problems.length;
   };
   assertEquals([countAfter(0, 1, 2, 3, 3), countAfter(0, 0, 50, 99, 99)], [1, 0]);
+});
+
+Deno.test("the 503s of a stopped site are no lasting errors once it has started", () => {
+  const counters = new CounterSamples();
+  const erring = [STOPPED, STOPPED, STOPPED, STOPPED, STOPPED, RUNS, RUNS].map((site, minute) => {
+    const failed: Metric = ["muster_http_requests_total", 100 * Math.min(minute, 5), {
+      ...WEB,
+      status: "5xx",
+    }];
+    const snapshot = snapshotOf({ apps: [{ placement: [site] }], metrics: [PORT, failed] });
+    return counters.trendsAt(minute * 60_000, snapshot).erring;
+  });
+  assertEquals(erring.slice(-2), [[], []]);
 });
 
 Deno.test("a failover is listed for a while, with the dead member as its cause", () => {
