@@ -30,7 +30,8 @@ export const OPERATION_SCENARIOS: Record<string, (page: Page, access: Access) =>
       const row = page.getByLabel("Applications").locator("tr", { hasText: "shop" });
       await row.filter({ hasText: shop.running ?? "shop" }).locator(state).waitFor();
       await page.goto(`${url}#apps/shop`);
-      await page.locator(`.badge.${tone}${state}`).waitFor();
+      // A member's problem leaves the application green.
+      await page.locator(`.badge.${shop.state === "ok" ? "good" : tone}${state}`).waitFor();
     }
     await page.unrouteAll();
   },
