@@ -1,11 +1,13 @@
 import { posix } from "node:path";
 import { runTool, type ToolStreams } from "../../apps/volumes/mod.ts";
 import {
+  adviceFor,
   ClusterError,
   formatAge,
   type JsonObject,
   Masker,
   type Millis,
+  type Mistake,
   sleep,
   type Timer,
 } from "../../../base/core/mod.ts";
@@ -46,6 +48,11 @@ const FULL_CACHE = /^Load\(.* returned error, .*(?:no space left on device|disk 
  * that, but `backup` can deadlock: it queues its last data for upload workers that have exited.
  */
 const FAILED_UPLOAD = /^Save\(<(?:data|index)\/\w+>\) failed: /;
+/** S3's refusals of a key. The first says "does not exist", though not of the repository. */
+const WRONG_KEY = /Access Key Id|request signature|Stat: Access Denied/i;
+const MISSING_BUCKET = /specified bucket does not exist/;
+/** A failure to open the repository. restic 0.18 retries even those above, for 15 minutes. */
+const OPENING_RETRIED = /^\w+\(<config\/\w*>.* returned error, retrying /;
 
 /** By command, the errors after which some versions of restic still exit with 0. */
 const SILENT_FAILURES: Readonly<Record<string, RegExp>> = {
@@ -56,12 +63,21 @@ const SILENT_FAILURES: Readonly<Record<string, RegExp>> = {
   restore: /^ignoring error for /,
 };
 
-/** The failures that callers act on. Before 0.17, restic has no exit codes for them. */
+/** The known failures; the first match counts. Before 0.17, restic has no exit codes for them. */
 const FAULTS = {
   locked: /repository is already locked/,
   password: /wrong password or no key found/,
-  absent: /unable to open config file.*(?:no such file|does not exist)/,
+  key: WRONG_KEY,
+  absent: /(?:unable to open config file|\(<config\/).*(?:no such file|does not exist)/,
 };
+
+const MISTAKES: readonly Mistake[] = [
+  {
+    pattern: /read-only file system/i,
+    advice: "Under systemd, a mount must be in the unit's ReadWritePaths",
+  },
+  { pattern: WRONG_KEY, advice: "Check AWS_ACCESS_KEY_ID, its secret and its permissions" },
+];
 
 /** Whether restic has failed for that reason, also on another member. */
 export function isFault(error: unknown, fault: "locked" | "password" | "absent"): boolean {
@@ -302,7 +318,7 @@ export class Restic {
       message?.(messageIn(line));
     });
     const stopBecause = (why: string) => stop.abort(this.#failure(why, said, keys.path));
-    const stopAfterFailedUpload = () => stopBecause(`restic ${args[0]} failed`);
+    const stopAsFailed = () => stopBecause(`restic ${args[0]} failed`);
     let exitDeadline: Timer | undefined;
     let hasCrashed = false;
     let silentFailure: string | undefined;
@@ -314,7 +330,7 @@ export class Restic {
       if (SILENT_FAILURES[String(args[0])]?.test(line)) silentFailure = line;
       if (FULL_CACHE.test(line)) throw new ClusterError("FAILED", "the disk is full");
       if (FAILED_UPLOAD.test(line)) {
-        exitDeadline ??= clock.setTimer(FAILED_UPLOAD_EXIT_MS, stopAfterFailedUpload);
+        exitDeadline ??= clock.setTimer(FAILED_UPLOAD_EXIT_MS, stopAsFailed);
       }
       const parsed = messageIn(line);
       message?.(parsed);
@@ -322,6 +338,8 @@ export class Restic {
       // Skips empty lines and stack traces.
       if (/^\S+ ./.test(text)) said.add(text.replace(/ returned error, retrying after \S+:/, ":"));
       if (said.size > ERROR_LINES) said.delete(said.values().next().value as string);
+      const isLasting = WRONG_KEY.test(line) || MISSING_BUCKET.test(line);
+      if (isLasting && OPENING_RETRIED.test(line)) stopAsFailed();
     });
     const guarded = (take: (bytes: Uint8Array) => unknown) => async (bytes: Uint8Array) => {
       if (take === output) progressAt = clock.now();
@@ -373,10 +391,9 @@ export class Restic {
       .replaceAll(posix.basename(keys), "…").replace(/(?<=https?:\/\/)[^/\s]*@/g, "")
       .replace(/;?\sIs there a repository at the following location\?.*/s, "");
     const [fault] = Object.entries(FAULTS).find(([, pattern]) => pattern.test(text)) ?? [];
-    const advice = /read-only file system/i.test(text)
-      ? ". Under systemd, a mount must be in the unit's ReadWritePaths"
-      : "";
-    const reason = reasonOf(`${what}${text && ": "}${new Masker(secrets).mask(text)}${advice}`);
+    const advice = adviceFor(text, MISTAKES);
+    const quoted = `${what}${text && ": "}${new Masker(secrets).mask(text)}`;
+    const reason = reasonOf(advice ? `${quoted.replace(/\.$/, "")}. ${advice}` : quoted);
     return new ClusterError("FAILED", reason, { details: { ...fault && { fault } } });
   }
 }
