@@ -4,7 +4,7 @@ on:
   pull_request:
 jobs:
   check:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 90 # longer than the timeouts in scripts/dev/test.ts, to report a hung test
     strategy:
       fail-fast: false
@@ -31,6 +31,11 @@ jobs:
             .toolchain/ruff
             .toolchain/unpacked
           key: ${{ runner.os }}-${{ strategy.job-index }}-${{ hashFiles('deno.lock', '.ci/run', 'scripts/clients/check.sh') }}
+      # Without this, the tests of sandboxes and images are skipped. The second line fails instead.
+      - name: Allow the sandboxes' user namespaces
+        run: |
+          sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+          unshare --user --map-root-user --mount true
       - run: .ci/run ${{ matrix.part }}
   # The parts of .ci/run leave this out, and it needs root.
   upgrade-and-recovery:

@@ -11,7 +11,7 @@ env:
   DENO: npx -y deno@2.9.6
 jobs:
   proof-names:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 10
     outputs:
       names: ${{ steps.list.outputs.names }}
@@ -33,7 +33,7 @@ jobs:
     with:
       arguments: ${{ matrix.name }}
   seeds:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
@@ -42,7 +42,7 @@ jobs:
           node-version: 22
       - run: $DENO task sim --seeds 100 --seed $(($(date +%s) / 86400))000
   chaos:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v5
@@ -51,7 +51,7 @@ jobs:
           node-version: 22
       - run: $DENO run --allow-all tests/prove/chaos.ts --minutes 30 --seed $(($(date +%s) / 86400))
   races:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
@@ -63,7 +63,7 @@ jobs:
       - run: MUSTER_TEST_RACE=1 .ci/run
   # Without root, the tests that mount disks or run an image registry are skipped.
   as-root:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 120
     container:
       image: node:22-bookworm
@@ -81,7 +81,7 @@ jobs:
       - run: sysctl -e kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
   direct:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 45
     strategy:
       fail-fast: false

@@ -12,7 +12,7 @@ env:
   DENO: npx -y deno@2.9.6
 jobs:
   prove:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 240
     container:
       image: node:22-bookworm

@@ -185,6 +185,15 @@ Deno.test({
   },
 });
 
+Deno.test("the workflows pin Ubuntu, and let the checks create user namespaces", () => {
+  const folder = new URL("../../.github/workflows/", import.meta.url);
+  const textOf = (name: string) => Deno.readTextFileSync(new URL(name, folder));
+  for (const { name } of Deno.readDirSync(folder)) {
+    assert(!textOf(name).includes("ubuntu-latest"), name);
+  }
+  assert(/unprivileged_userns=0\n[^]*run: \.ci\/run/.test(textOf("ci.yml")));
+});
+
 Deno.test("the workflows run tasks and scripts that exist, with the Deno of the checks", async () => {
   const top = new URL("../../", import.meta.url);
   const { tasks } = JSON.parse(await Deno.readTextFile(new URL("deno.json", top)));
