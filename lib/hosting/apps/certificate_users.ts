@@ -1,6 +1,6 @@
 import type { CertificateUsers } from "../certificates/mod.ts";
 import type { NodeId } from "../../base/core/mod.ts";
-import { siteHosts } from "../routes/mod.ts";
+import { autoHosts } from "../routes/mod.ts";
 import type { AppDependencies } from "./dependencies.ts";
 import { isEligible } from "./placement/mod.ts";
 import { type AppRecord, isAdmitted, releaseOf } from "./records.ts";
@@ -40,9 +40,4 @@ export function certificateUsers(
         .filter(({ state, tags }) => DEPLOYS_TAG in tags && ["alive", "suspect"].includes(state))
         .map(({ id }) => id),
   };
-}
-
-/** The names for which a program needs certificates. */
-export function autoHosts({ http }: Placement): string[] {
-  return http?.tls === "auto" ? siteHosts(http) : [];
 }

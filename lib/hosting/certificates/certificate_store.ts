@@ -24,7 +24,7 @@ import { CERTIFICATE_OBSTACLES, type CertificateObstacle } from "./obstacles.ts"
 export const ACCOUNT_CONTEXT = "ACME account";
 
 /** Only suggested: no default may contact a real CA. */
-const LETS_ENCRYPT = "https://acme-v02.api.letsencrypt.org/directory";
+export const LETS_ENCRYPT = "https://acme-v02.api.letsencrypt.org/directory";
 
 type Table = Pick<AgreedTable<CertificateTable, CertificatesWrite>, "copy" | "read" | "propose">;
 

@@ -43,6 +43,7 @@ import type {
   CertificateView,
 } from "./types.ts";
 import type { CertificateObstacle } from "./obstacles.ts";
+import { weeklyLimitWarnings } from "./weekly_limit.ts";
 
 /** The parts that certificates depend on. */
 export interface CertificatesParts {
@@ -150,6 +151,13 @@ export class Certificates implements Part, AppCertificates {
   /** See {@linkcode AppCertificates.obstacle}. */
   obstacle(): CertificateObstacle | undefined {
     return this.#store.obstacle;
+  }
+
+  /** See {@linkcode AppCertificates.limitWarnings}. */
+  limitWarnings(hosts: readonly string[], others: readonly string[]): string[] {
+    if (hosts.length === 0) return [];
+    const all = [...others, ...this.#users.wanted().keys()];
+    return weeklyLimitWarnings(this.#store.copy, hosts, all, this.#node.ports.clock.wallTime());
   }
 
   /** See {@linkcode AppCertificates.views}. */

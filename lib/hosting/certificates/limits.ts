@@ -2,6 +2,10 @@
 export const CERTIFIED_NAMES = 1_000;
 /** Whole certificates in a frame. The etcd backend has one key, and so no more names; as has 0.8.0. */
 export const CERTIFICATE_BATCH = 100;
+/** New certificates that Let's Encrypt issues for one registered domain within `WEEK_MS`. */
+export const WEEKLY_CERTIFICATES = 50;
+/** Milliseconds of a week. */
+export const WEEK_MS = 604_800_000;
 /** Characters of a chain as PEM: a leaf and three intermediates, and a batch fits a frame. */
 export const CHAIN_CHARACTERS = 7_680;
 /** Characters of `--directory-ca`: a private CA's few roots. */

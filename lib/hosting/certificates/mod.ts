@@ -15,6 +15,7 @@
  * | when to order, back off and forget (pure)    | `schedule.ts`          |
  * | the master's orders                          | `orders.ts`            |
  * | what prevents all orders                     | `obstacles.ts`         |
+ * | Let's Encrypt's limit for a domain           | `weekly_limit.ts`      |
  * | the master's writes, and key rotation        | `certificate_store.ts` |
  * | the replicated table                         | `certificate_table.ts` |
  * | a member's routes and their certificates     | `local_routes.ts`      |

@@ -50,6 +50,8 @@ export interface AppCertificates {
   awaitedHosts(): string[];
   /** On the master: why no certificate can be ordered now. */
   obstacle(): CertificateObstacle | undefined;
+  /** On the master: warns if the CA's weekly limit would delay `hosts`, deployed with `others`. */
+  limitWarnings(hosts: readonly string[], others: readonly string[]): string[];
   /** On the master: every name that is wanted or stored. */
   views(): CertificateView[];
   /** How many names may have a certificate. */

@@ -11,3 +11,20 @@ export function siteHosts(
 export function sitePrefix({ path = "" }: { readonly path?: string }): string {
   return path.replace(/\/$/, "");
 }
+
+/** The part of a program that says which certificates it needs. */
+export interface Site {
+  readonly http?: (Parameters<typeof siteHosts>[0] & { readonly tls?: unknown }) | undefined;
+}
+
+/** The names for which a program needs automatic certificates. */
+export function autoHosts({ http }: Site): string[] {
+  return http?.tls === "auto" ? siteHosts(http) : [];
+}
+
+/** The same for all programs of an application. */
+export function certifiedHosts(
+  { programs }: { programs: Readonly<Record<string, Site>> },
+): string[] {
+  return Object.values(programs).flatMap(autoHosts);
+}

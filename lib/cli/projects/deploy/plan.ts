@@ -11,6 +11,7 @@ import {
   readApplication,
   withDefaults,
 } from "../../../hosting/apps/config/mod.ts";
+import { certifiedHosts } from "../../../hosting/routes/mod.ts";
 import {
   type AdviceDetails,
   haveSameDigests,
@@ -201,9 +202,11 @@ export async function planProject(
     );
   }
   const apps: PlannedApp[] = [];
-  for (const app of compared.filter(({ server }) => server === undefined)) {
+  const plain = compared.filter(({ server }) => server === undefined);
+  const projectHosts = plain.flatMap((app) => certifiedHosts(applicationOf(app)));
+  for (const app of plain) {
     apps.push(
-      await planApp(deployment, app, view, images).catch((error) => {
+      await planApp(deployment, app, view, images, projectHosts).catch((error) => {
         throw errorAbout(app, error);
       }),
     );
@@ -352,6 +355,7 @@ async function planApp(
   app: ComparedApp,
   view: ProjectView,
   images: ProjectImages,
+  projectHosts: string[],
 ): Promise<PlannedApp> {
   const { args, context, project, session, steps } = deployment;
   const before = view.apps.find(({ name }) => name === app.name);
@@ -373,6 +377,7 @@ async function planApp(
     ...prepared.fields,
     files: packed.files,
     changedSecrets: [...app.changedSecrets],
+    projectHosts,
   });
   // The hazards were checked against `before`, so that release must still be live. From here on,
   // the master detects a concurrent deploy itself, by the rollout number in `plan.after`.

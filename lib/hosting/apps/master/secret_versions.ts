@@ -1,8 +1,8 @@
 /** Which versions of its secrets a rollout gives a release. */
 import { ClusterError, REGISTRY_LOGIN } from "../../../base/core/mod.ts";
 import type { AppSecrets, SecretVersions } from "../../secrets/mod.ts";
-import { autoHosts } from "../certificate_users.ts";
 import type { Application } from "../config/mod.ts";
+import { certifiedHosts } from "../../routes/mod.ts";
 import { NAMED_SECRETS } from "../limits.ts";
 import { type AppRecord, releaseOf } from "../records.ts";
 import { isSharedSecret, namedSecrets } from "../secret_scope.ts";
@@ -37,7 +37,7 @@ export async function pinSecrets(
   const { name: app } = application;
   const named = namedSecrets(application);
   const hasWildcard = application.secrets === "*";
-  if (secrets === undefined && Object.values(application.programs).flatMap(autoHosts).length > 0) {
+  if (secrets === undefined && certifiedHosts(application).length > 0) {
     throw new ClusterError("NOT_SUPPORTED", '"tls": "auto" needs a secured cluster (--secure)');
   }
   if (secrets === undefined && named.length > 0) {

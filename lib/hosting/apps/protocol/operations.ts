@@ -96,6 +96,7 @@ export const APP_OPERATIONS = {
       restartsAll: boolean,
       assumedSecrets: array(line(256), PURGED_NAMES),
       changedSecrets: array(line(256), PURGED_NAMES),
+      projectHosts: array(line(256), PURGED_NAMES),
     }),
     reply: reply<DeployPlan>("the plan"),
     rights: [forFile],

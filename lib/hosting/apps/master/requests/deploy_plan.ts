@@ -1,5 +1,6 @@
 import type { SecretVersions } from "../../../secrets/mod.ts";
 import { needsIsolation } from "../../config/mod.ts";
+import { certifiedHosts } from "../../../routes/mod.ts";
 import { type AppRequest, type DeployPlan, remarkText } from "../../protocol/mod.ts";
 import { holdersOf, releaseOf } from "../../records.ts";
 import { onHolders, place } from "../../placement/mod.ts";
@@ -60,7 +61,9 @@ export async function planDeploy(
     loginSecrets(application),
   );
   const volumeOn = checked.volumes?.chosen;
-  const warnings = [...lost, ...logins ?? [], ...plan.warnings];
+  const delayed = dependencies.certificates()
+    ?.limitWarnings(certifiedHosts(application), request.projectHosts ?? []);
+  const warnings = [...lost, ...logins ?? [], ...delayed ?? [], ...plan.warnings];
   const { view: hostLoss, ...advice } = driver.assess().forecast(planned, application, placement, {
     isolates: roster.hosts().every(({ isTrusted, isolates }) => !isTrusted || isolates !== false),
     usesEtcd: dependencies.consensus.stateIn !== undefined,

@@ -4,8 +4,8 @@
  * searches their secrets and their `services.json` files for its addresses.
  */
 import type { AppSecrets } from "../../../secrets/mod.ts";
-import { autoHosts } from "../../certificate_users.ts";
 import { type Application, privatePortsOf, publishedPortsOf } from "../../config/mod.ts";
+import { certifiedHosts } from "../../../routes/mod.ts";
 import { FORMER_ADDRESSES } from "../../limits.ts";
 import type { AppRequest, LinkUsers } from "../../protocol/mod.ts";
 import { type Addresses, type AppRecord, type Release, rolloutOf } from "../../records.ts";
@@ -25,7 +25,7 @@ const SCHEMES: Readonly<Record<number, string>> = {
 /** The addresses of an application's releases, and those from before its last undeploy. */
 export function addressesOf(record: AppRecord): Addresses {
   const applications = usableReleases(record).map(({ application }) => application);
-  const hosts = applications.flatMap(({ programs }) => Object.values(programs).flatMap(autoHosts));
+  const hosts = applications.flatMap(certifiedHosts);
   return {
     hosts: [...new Set([...hosts, ...record.formerAddresses?.hosts ?? []])],
     ports: [...new Set([...applications.flatMap(portsOf), ...record.formerAddresses?.ports ?? []])],

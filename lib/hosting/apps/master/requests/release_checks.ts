@@ -8,7 +8,6 @@ import { ClusterError } from "../../../../base/core/mod.ts";
 import { withVersionMarks } from "../../../../base/previous_release/mod.ts";
 import { heldError } from "../../../../cluster/state/mod.ts";
 import type { SecretVersions } from "../../../secrets/mod.ts";
-import { autoHosts } from "../../certificate_users.ts";
 import {
   type Application,
   hasMigration,
@@ -18,6 +17,7 @@ import {
   usesEtcd,
   withIsolationMark,
 } from "../../config/mod.ts";
+import { certifiedHosts } from "../../../routes/mod.ts";
 import type { ReleaseFiles } from "../../files/mod.ts";
 import { checkVotersIsolate, type ReleaseImages, type Remark } from "../../protocol/mod.ts";
 import {
@@ -288,9 +288,10 @@ export class ReleaseChecks {
     const certificates = this.#dependencies.certificates();
     const obstacle = certificates?.obstacle();
     if (obstacle === undefined) return;
-    const hostsOf = (each?: Application) => Object.values(each?.programs ?? {}).flatMap(autoHosts);
-    const served = hostsOf(live);
-    const host = hostsOf(application).find((is) => !served.includes(is) && !certificates?.has(is));
+    const served = live ? certifiedHosts(live) : [];
+    const host = certifiedHosts(application).find((is) =>
+      !served.includes(is) && !certificates?.has(is)
+    );
     if (host === undefined) return;
     throw new ClusterError(
       "BAD_REQUEST",

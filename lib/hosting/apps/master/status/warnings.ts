@@ -1,5 +1,4 @@
 /** Warnings and notes about what a deploy cannot know or change. */
-import { autoHosts } from "../../certificate_users.ts";
 import {
   type Application,
   type AppProgram,
@@ -8,6 +7,7 @@ import {
   usedImageFor,
   type WithImages,
 } from "../../config/mod.ts";
+import { certifiedHosts } from "../../../routes/mod.ts";
 import { entryOf, type Placement } from "../../placement/mod.ts";
 import type { Advice, ReleaseImage } from "../../protocol/mod.ts";
 
@@ -50,8 +50,7 @@ export function healthNotes(
 
 /** Says that a running application's new host names may lack certificates after the deploy. */
 export function certificateNotes(application: Application, live: Application): string[] {
-  const hostsOf = ({ programs }: Application) =>
-    new Set(Object.values(programs).flatMap(autoHosts));
+  const hostsOf = (each: Application) => new Set(certifiedHosts(each));
   const added = [...hostsOf(application).difference(hostsOf(live))].join(", ");
   const removed = [...hostsOf(live).difference(hostsOf(application))].join(", ");
   if (added === "") return [];

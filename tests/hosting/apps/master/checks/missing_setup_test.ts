@@ -1,5 +1,6 @@
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertMatch } from "@std/assert";
 import type { JsonObject } from "../../../../../lib/base/core/mod.ts";
+import { Certificates } from "../../../../../lib/hosting/certificates/mod.ts";
 import { DeployWorld } from "../../deploy_world.ts";
 
 const VOLUMES = { volumes: { files: { path: "storage" } } };
@@ -40,4 +41,20 @@ Deno.test("a domain is refused before certs setup", async () => {
   const directory = `https://127.0.0.1:${ca.addr.port}/`;
   await world.succeed("certs", "setup", "--email", "a@shop.test", "--directory", directory);
   assertEquals(await isRefused({ domain: "shop.test" }), false);
+});
+
+// No test may set up Let's Encrypt itself, so its limit is simulated.
+Deno.test("a plan warns of the CA's limit for the names that need certificates", async () => {
+  using world = await DeployWorld.of([["--deploys"]]);
+  using ca = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+  const directory = `https://127.0.0.1:${ca.addr.port}/`;
+  await world.succeed("certs", "setup", "--email", "a@shop.test", "--directory", directory);
+  const { limitWarnings } = Certificates.prototype;
+  using restore = new DisposableStack();
+  restore.defer(() => Certificates.prototype.limitWarnings = limitWarnings);
+  Certificates.prototype.limitWarnings = (hosts) => [`Too many: ${hosts.join(" ")}`];
+  const http = { domain: "shop.test", redirectFrom: ["www.shop.test"] };
+  const programs = { app: { command: "web", http } };
+  const { out, err } = await world.deploy({ version: "v0" }, { programs }, "--dry-run");
+  assertMatch(out + err, /Too many: shop\.test www\.shop\.test/);
 });

@@ -1,6 +1,6 @@
 import { assertEquals, assertMatch, assertThrows } from "@std/assert";
-import { autoHosts } from "../../../../../lib/hosting/apps/certificate_users.ts";
 import { type Application, readApplication } from "../../../../../lib/hosting/apps/config/mod.ts";
+import { autoHosts } from "../../../../../lib/hosting/routes/mod.ts";
 import type { Entry } from "../../../../../lib/hosting/apps/files/mod.ts";
 import {
   checkSiteFiles,
