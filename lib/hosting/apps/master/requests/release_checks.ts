@@ -286,17 +286,19 @@ export class ReleaseChecks {
   /** Refuses a new host name that would fail every HTTPS handshake. */
   #checkCertificates(application: Application, live: Application | undefined): void {
     const certificates = this.#dependencies.certificates();
-    const obstacle = certificates?.obstacle();
-    if (obstacle === undefined) return;
+    if (certificates === undefined) return;
+    const hosts = certifiedHosts(application);
     const served = live ? certifiedHosts(live) : [];
-    const host = certifiedHosts(application).find((is) =>
-      !served.includes(is) && !certificates?.has(is)
-    );
+    const host = hosts.find((is) => !served.includes(is) && !certificates.has(is));
     if (host === undefined) return;
-    throw new ClusterError(
-      "BAD_REQUEST",
-      `${host} would get no certificate. ${CERTIFICATE_OBSTACLES[obstacle]}`,
-    );
+    const refusal = (why: string) =>
+      new ClusterError("BAD_REQUEST", `${host} would get no certificate. ${why}`);
+    const obstacle = certificates.obstacle();
+    if (obstacle !== undefined) throw refusal(CERTIFICATE_OBSTACLES[obstacle]);
+    const others = certificates.views()
+      .flatMap(({ host, apps }) => apps.some((app) => app !== application.name) ? host : []);
+    if (new Set([...others, ...hosts]).size <= certificates.capacity()) return;
+    throw refusal(`A cluster can have certificates for ${certificates.capacity()} names`);
   }
 
   #checkPatroniStore(): void {

@@ -1,7 +1,7 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import type { JsonObject } from "../../../../../lib/base/core/mod.ts";
 import { Certificates } from "../../../../../lib/hosting/certificates/mod.ts";
-import { DeployWorld } from "../../deploy_world.ts";
+import { assertRun, DeployWorld } from "../../deploy_world.ts";
 
 const VOLUMES = { volumes: { files: { path: "storage" } } };
 
@@ -25,7 +25,7 @@ Deno.test("a standby of Redis is refused until its command says how it saves", a
   assertEquals(await isRefused("redis-server redis.conf"), false);
 });
 
-Deno.test("a domain is refused before certs setup", async () => {
+Deno.test("a domain is refused before certs setup, and beyond the limit of names", async () => {
   using world = await DeployWorld.of([["--deploys"]]);
   async function isRefused(http: JsonObject): Promise<boolean> {
     const programs = { app: { command: "web", http } };
@@ -41,6 +41,14 @@ Deno.test("a domain is refused before certs setup", async () => {
   const directory = `https://127.0.0.1:${ca.addr.port}/`;
   await world.succeed("certs", "setup", "--email", "a@shop.test", "--directory", directory);
   assertEquals(await isRefused({ domain: "shop.test" }), false);
+
+  const plan = (count: number) => {
+    const domain = Array.from({ length: count }, (_, at) => `${at}.shop.test`);
+    const programs = { app: { command: "web", http: { domain } } };
+    return world.deploy({ version: "v0" }, { programs }, "--dry-run");
+  };
+  assertRun(await plan(1_000), 0);
+  assertRun(await plan(1_001), 1, "A cluster can have certificates for 1000 names");
 });
 
 // No test may set up Let's Encrypt itself, so its limit is simulated.
