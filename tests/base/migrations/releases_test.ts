@@ -48,9 +48,9 @@ Deno.test("every mark that is written for the previous release is removed again"
 });
 
 Deno.test("a member's saved state keeps its base format, and an unknown one stays unknown", () => {
-  assertEquals([1, 3, 9, 11].map(upgradedAgentFormat), [1, 1, 1, 1]);
-  assertEquals([2, 4, 10, 12].map(upgradedAgentFormat), [2, 2, 2, 2]);
-  assertEquals([5, 13, "3", undefined].map(upgradedAgentFormat), [5, 13, "3", undefined]);
+  assertEquals([1, 3, 5, 9, 11].map(upgradedAgentFormat), [1, 1, 1, 1, 1]);
+  assertEquals([2, 4, 6, 10, 12].map(upgradedAgentFormat), [2, 2, 2, 2, 2]);
+  assertEquals([7, 13, "3", undefined].map(upgradedAgentFormat), [7, 13, "3", undefined]);
 });
 
 Deno.test("a database without the variable has the scripts that its message names", () => {
