@@ -118,7 +118,7 @@ function* failedRollout(app: AppView): Iterable<Fault> {
   };
 }
 
-/** A pause is no problem while its operation makes progress, however long that takes. */
+/** A pause is no problem while its operation gets further. One rollout counts as one step. */
 function* stuckPause(app: AppView, { apps }: ClusterContext): Iterable<Fault> {
   const { name, project = "", pause } = app;
   const obstacle = pause && obstacleOf(project, pause);
@@ -134,7 +134,7 @@ function* stuckPause(app: AppView, { apps }: ClusterContext): Iterable<Fault> {
   };
 }
 
-/** Why a pause may not end by itself, and the command that ends it. */
+/** Why a pause may not end by itself, and the command to run next. */
 function obstacleOf(
   project: string,
   { isHalfRestored, operation }: PauseView,
@@ -147,10 +147,13 @@ function obstacleOf(
   if (operation === undefined) return { text: `nothing is working on ${project}`, remedy: deploy };
   const { isRestore, idleMs, rollingOut } = operation;
   if (idleMs < STALLED_OPERATION_MS) return undefined;
-  const text = `the ${isRestore ? "restore" : "deploy"} of ${project} makes no progress`;
-  // A canceled operation would still wait for its rollout.
-  if (rollingOut !== undefined) return { text, remedy: ["rollback", rollingOut, "--cancel"] };
-  return { text, remedy: [...isRestore ? restore : deploy, "--cancel"] };
+  const what = `the ${isRestore ? "restore" : "deploy"} of ${project}`;
+  // A rollout has time limits of its own, and may be in the middle of a long migration.
+  if (rollingOut !== undefined) {
+    return { text: `${what} still waits for ${rollingOut}`, remedy: ["releases", rollingOut] };
+  }
+  const remedy = [...isRestore ? restore : deploy, "--cancel"];
+  return { text: `${what} makes no progress`, remedy };
 }
 
 /**

@@ -478,7 +478,7 @@ Deno.test("a pause that fails, hangs or has no operation alerts once, with its r
     { pause: { operation: { ...busy, isRestore: true }, isHalfRestored: true } },
     { pause: {}, next: "muster deploy --project mall" },
     { pause: { operation: idle }, next: "muster deploy --project mall --cancel" },
-    { pause: { operation: { ...idle, rollingOut: "db" } }, next: "muster rollback db --cancel" },
+    { pause: { operation: { ...idle, rollingOut: "db" } }, next: "muster releases db" },
     { pause: { operation: { ...idle, isRestore: true } }, next: `${restore} --cancel` },
     { pause: { isHalfRestored: true }, next: restore },
     { pause: { operation: busy, isHalfRestored: true }, next: restore },
