@@ -50,10 +50,11 @@ const MOVE_STEPS: readonly Step[] = [
   { name: "the clients' start", condition: "grep 'now serves the clients' output" },
 ];
 
+/** The master's replay is not among them: it finds the result of the command's trial. */
 const RESTORE_STEPS: readonly Step[] = [
-  { name: "the replay", condition: "grep 'returns to' output && pgrep -f 'replay/mai[n]'" },
   { name: "the pause", condition: "grep 'is paused until' output" },
-  { name: "the load", condition: "pgrep -f 'loading loa[d]'" },
+  { name: "the load", condition: "grep 'Loading it into' output" },
+  { name: "the exchange", condition: "grep 'Exchanging it' output" },
   { name: "the clients' start", condition: "grep 'Restored postgres' output" },
 ];
 
@@ -144,7 +145,9 @@ export async function proveDatabaseMove(fleet: Fleet): Promise<void> {
     const running = laptop.attempt(`cd /srv/feeds; ${command} > output 2>&1 & echo $! > pid
       wait $!; touch ended; cat output`);
     await sh(`cd ${laptop.machine.root}/srv/feeds
-      until ${condition}; do [ ! -e ended ] || { cat output; exit 1; }; sleep 0.05; done`);
+      until ${condition} > /dev/null; do
+        [ ! -e ended ] || { cat output; exit 1; }; sleep 0.05
+      done`);
     await laptop.run("kill -KILL $(cat /srv/feeds/pid)");
     await master.run("systemctl kill --signal KILL --kill-whom main muster");
     await running;
