@@ -68,7 +68,7 @@ const FAULTS = {
   locked: /repository is already locked/,
   password: /wrong password or no key found/,
   key: WRONG_KEY,
-  absent: /(?:unable to open config file|\(<config\/).*(?:no such file|does not exist)/,
+  absent: /unable to open config file.*(?:no such file|does not exist)|bucket does not exist/,
 };
 
 const MISTAKES: readonly Mistake[] = [
