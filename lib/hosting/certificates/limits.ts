@@ -2,9 +2,9 @@
 export const CERTIFIED_NAMES = 1_000;
 /** Whole certificates in a frame. The etcd backend has one key, and so no more names; as has 0.8.0. */
 export const CERTIFICATE_BATCH = 100;
-/** New certificates that Let's Encrypt issues for one registered domain within `WEEK_MS`. */
+/** New certificates for one registered domain within `WEEK_MS`: Let's Encrypt issues no more. */
 export const WEEKLY_CERTIFICATES = 50;
-/** Milliseconds of a week. */
+/** Milliseconds of a week: the period over which Let's Encrypt counts them. */
 export const WEEK_MS = 604_800_000;
 /** Characters of a chain as PEM: a leaf and three intermediates, and a batch fits a frame. */
 export const CHAIN_CHARACTERS = 7_680;

@@ -14,7 +14,7 @@ export const VOLUME_ERROR_CHARACTERS = 400;
 export const VOLUME_VIEW_MS = 1_000;
 /** Milliseconds for which a size is shown at least, before it is counted again. */
 export const VOLUME_SIZE_MS = 10_000;
-/** The same for each volume of a member, since every count starts a process. */
+/** Milliseconds of that wait for each volume of a member, since every count starts a process. */
 export const SIZE_MS_PER_VOLUME = 2_500;
 /** Times the duration of a count that pass until the next, since each reads every inode. */
 export const SIZE_REST_FACTOR = 100;
