@@ -14,6 +14,7 @@ export function sitePrefix({ path = "" }: { readonly path?: string }): string {
 
 /** The part of a program that says which certificates it needs. */
 export interface Site {
+  /** Absent unless it is a web program. */
   readonly http?: (Parameters<typeof siteHosts>[0] & { readonly tls?: unknown }) | undefined;
 }
 

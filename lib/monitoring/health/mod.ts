@@ -39,5 +39,5 @@ export { failedStarts, type NodeState, nodeSymptoms, pendingStarts } from "./nod
 export * from "./problem.ts";
 export * from "./snapshot.ts";
 export { isAbnormal, runningText, stateWith } from "./states.ts";
-export { command, namesText } from "./symptom.ts";
+export { command, namesText, type Symptom } from "./symptom.ts";
 export { CounterSamples } from "./trends.ts";

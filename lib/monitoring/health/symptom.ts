@@ -9,11 +9,15 @@ import type { Problem, ProblemEvent, Severity, Subject } from "./problem.ts";
 
 /** A problem as one rule sees it. */
 export interface Symptom extends Pick<Problem, "subject" | "message" | "next" | "sources"> {
+  /** The kind of problem. */
   readonly code: ProblemCode;
   /** Replaces the subject's name in the id, if one subject can have several problems of a code. */
   readonly key?: string;
+  /** Replaces the severity of its code. */
   readonly severity?: Severity | undefined;
+  /** When it began, if the rule knows that. */
   readonly since?: number | undefined;
+  /** What a member or program has reported about it. */
   readonly detail?: string | undefined;
   /** The names of the affected members. */
   readonly members?: readonly string[];
