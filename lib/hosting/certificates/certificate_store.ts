@@ -142,10 +142,15 @@ export class CertificateStore {
   /** Stores another cluster's account and certificates, unless a CA is set up here. */
   async import({ settings, accountKey, certificates }: ExportedCertificates): Promise<void> {
     if ((await this.#table.read()).account !== undefined) return;
+    if (certificates.length > this.capacity()) {
+      throw new ClusterError(
+        "NO_SPACE",
+        `The backup has ${certificates.length} certificates, and this cluster can have ` +
+          `${this.capacity()}. Restore it on members of this release, without the etcd backend`,
+      );
+    }
     const key = await this.#newKey();
-    const rows = certificates.slice(0, this.capacity()).map((
-      { host, key: own, ...fields },
-    ): HostRow => ({
+    const rows = certificates.map(({ host, key: own, ...fields }): HostRow => ({
       host,
       attempts: 0,
       certificate: { ...fields, sealed: this.#keys.encrypt(key, own, host) },

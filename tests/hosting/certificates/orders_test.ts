@@ -314,7 +314,6 @@ Deno.test("a held cluster asks the CA for neither a certificate nor renewal info
 
 Deno.test("a full table of certificates is restored, re-encrypted and moved to another CA", async () => {
   const world = new World();
-  world.capacity = CERTIFIED_NAMES;
   const certificates = Array.from({ length: 1_000 }, (_, at) => ({
     host: `www.customer${at}.example.com`,
     key: `key ${at}`.padEnd(241),
@@ -323,7 +322,11 @@ Deno.test("a full table of certificates is restored, re-encrypted and moved to a
     notAfter: 90 * DAY,
     issuedAt: 1,
   }));
-  await world.store.import({ settings: SETTINGS, certificates });
+  const restore = () => world.store.import({ settings: SETTINGS, certificates });
+  await assertRejects(restore, ClusterError, "1000 certificates, and this cluster can have 100");
+  assertEquals([world.table.rows.size, world.table.account], [0, undefined]);
+  world.capacity = CERTIFIED_NAMES;
+  await restore();
   const failing = { ...world.table.rows.values().next().value!, attempts: 3, error: "refused" };
   await world.store.change(() => ({ put: [failing] }));
 
