@@ -14,6 +14,8 @@ export const EXEC_CHUNK_BYTES = 48_000;
 export const IMAGE_RECORD_BYTES = 32_768;
 /** Names of one kind in a deletion: at least as many as a cluster can have secrets. */
 export const PURGED_NAMES = 4_096;
+/** Host names of a project in a plan: more than can have certificates, so that it says why not. */
+export const PLANNED_HOSTS = 4_096;
 /** Paths that one `muster volume compare` may name: each file is tested against all of them. */
 export const COMPARED_PATHS = 256;
 /** Bytes of applications in one page of a list: with the rest of the reply, they fit a frame. */

@@ -26,7 +26,13 @@ import {
 } from "../../../base/core/shapes/mod.ts";
 import type { DrainView } from "./drain_views.ts";
 import type { Leftovers, LinkUsers } from "./leftovers.ts";
-import { APP_MEMBERS, FOLLOW_WAIT_MS, MESSAGE_CHARACTERS, PURGED_NAMES } from "./limits.ts";
+import {
+  APP_MEMBERS,
+  FOLLOW_WAIT_MS,
+  MESSAGE_CHARACTERS,
+  PLANNED_HOSTS,
+  PURGED_NAMES,
+} from "./limits.ts";
 import type { ProjectView, RedirectPlan } from "./project_views.ts";
 import type { VariablesView } from "./variable_views.ts";
 import type { AppList, AppView, DeployPlan, ResumeView, RolloutView } from "./views.ts";
@@ -96,7 +102,7 @@ export const APP_OPERATIONS = {
       restartsAll: boolean,
       assumedSecrets: array(line(256), PURGED_NAMES),
       changedSecrets: array(line(256), PURGED_NAMES),
-      projectHosts: array(line(256), PURGED_NAMES),
+      projectHosts: array(line(256), PLANNED_HOSTS),
     }),
     reply: reply<DeployPlan>("the plan"),
     rights: [forFile],

@@ -60,7 +60,8 @@ export async function proposalOf(
     volumeOn,
     // A member of 0.8.0 would install and restart everything all the same.
     ...current >= 9 && !request.restartsAll && { files: request.files },
-    ...request.op === "plan" && { assumedSecrets: request.assumedSecrets },
+    ...request.op === "plan" &&
+      { assumedSecrets: request.assumedSecrets, projectHosts: request.projectHosts },
   };
 }
 

@@ -89,6 +89,8 @@ export interface Proposal extends ReleaseImages {
   readonly files?: ReleaseFiles | undefined;
   /** In a dry run: the secrets that are missing now, but will be stored before the deploy. */
   readonly assumedSecrets?: readonly string[] | undefined;
+  /** In a dry run: the names for which the rest of the project needs certificates. */
+  readonly projectHosts?: readonly string[] | undefined;
   /** In a rollback of a project: the versions of secrets that take the place of the live ones. */
   readonly formerSecrets?: SecretVersions;
 }
@@ -161,7 +163,7 @@ export class ReleaseChecks {
     checkForwarded(application, apps.values());
     checkSiteRaces(application, live, apps.values(), hosts);
     checkPrefixes(application, live, apps.values());
-    if (isDeploy) this.#checkCertificates(application, live);
+    if (isDeploy) this.#checkCertificates(proposal, live);
     const notes = [
       ...proposal.notes ?? [],
       ...poolNotes,
@@ -284,7 +286,7 @@ export class ReleaseChecks {
   }
 
   /** Refuses a new host name that would fail every HTTPS handshake. */
-  #checkCertificates(application: Application, live: Application | undefined): void {
+  #checkCertificates({ application, projectHosts = [] }: Proposal, live?: Application): void {
     const certificates = this.#dependencies.certificates();
     if (certificates === undefined) return;
     const hosts = certifiedHosts(application);
@@ -297,7 +299,7 @@ export class ReleaseChecks {
     if (obstacle !== undefined) throw refusal(CERTIFICATE_OBSTACLES[obstacle]);
     const others = certificates.views()
       .flatMap(({ host, apps }) => apps.some((app) => app !== application.name) ? host : []);
-    if (new Set([...others, ...hosts]).size <= certificates.capacity()) return;
+    if (new Set([...others, ...projectHosts, ...hosts]).size <= certificates.capacity()) return;
     throw refusal(`A cluster can have certificates for ${certificates.capacity()} names`);
   }
 

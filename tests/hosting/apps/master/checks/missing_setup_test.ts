@@ -49,6 +49,13 @@ Deno.test("a domain is refused before certs setup, and beyond the limit of names
   };
   assertRun(await plan(1_000), 0);
   assertRun(await plan(1_001), 1, "A cluster can have certificates for 1000 names");
+
+  // A project is refused as a whole, before its first application is deployed.
+  const projectHosts = Array.from({ length: 1_000 }, (_, at) => `${at}.blog.test`);
+  const programs = { app: { command: "web", http: { domain: "shop.test" } } };
+  const request = { op: "plan", application: { name: "shop", programs }, projectHosts };
+  const call = ["call", `node${world.founder}`, "muster.apps", JSON.stringify(request)];
+  assertRun(await world.run(...call), 1, "certificates for 1000 names");
 });
 
 // No test may set up Let's Encrypt itself, so its limit is simulated.
