@@ -346,7 +346,7 @@ export class Driver {
       if (!isCurrent) this.#due = "all";
       if (this.#due === "all" || clock.now() >= tickAt) {
         tickAt = clock.now() + DEPLOY_TICK_MS;
-        this.#wake(dueInTick([...table.copy.apps.values()], ticks++));
+        if (this.#due !== "all") this.#wake(dueInTick([...table.copy.apps.values()], ticks++));
       }
       const due = this.#due;
       this.#due = new Set();
