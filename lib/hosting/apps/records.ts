@@ -47,7 +47,7 @@ export interface Release extends ReleaseContents {
   readonly deployedAt: number;
   /** Whether it has been live, and so has passed `migrate`. */
   readonly wasLive: boolean;
-  /** With hooks: the versions of the secrets at its deploy. A later rollout of secrets runs none. */
+  /** With hooks: the secrets' versions at its deploy. A later rollout of secrets runs no hook. */
   readonly deployedSecrets?: SecretVersions;
 }
 

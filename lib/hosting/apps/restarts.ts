@@ -145,7 +145,7 @@ function sharedSettingsOf(application: Application): Json {
   return withoutInPlaceFields(APPLICATION_FIELDS, { ...shared, image: image !== undefined });
 }
 
-/** A release with the secrets that its hooks had. If those are unknown, any secret counts as new. */
+/** A release with the secrets that its hooks had. If they are unknown, each counts as new. */
 function asDeployed({ release }: PinnedRelease): PinnedRelease {
   return { release, secrets: release.deployedSecrets ?? {} };
 }

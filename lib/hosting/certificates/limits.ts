@@ -1,6 +1,6 @@
-/** Names with a certificate per cluster: two for each application. One command has all their keys. */
+/** Names with a certificate per cluster: two for each application. One command has all keys. */
 export const CERTIFIED_NAMES = 1_000;
-/** Whole certificates in a frame. The etcd backend has one key, and so no more names; as has 0.8.0. */
+/** Whole certificates in a frame. It is also the limit with the etcd backend, and in 0.8.0. */
 export const CERTIFICATE_BATCH = 100;
 /** New certificates for one registered domain within `WEEK_MS`: Let's Encrypt issues no more. */
 export const WEEKLY_CERTIFICATES = 50;

@@ -5,7 +5,7 @@
 
 /** Bytes of one row's slot: about 300 applications, programs and queues, and 13 MB for all rows. */
 export const HISTORY_ROW_BYTES = 16_384;
-/** Bytes of a second slot, for the rest of a larger row: 500 applications with their programs fit. */
+/** Bytes of a second slot, for the rest of a larger row: 500 applications and programs fit. */
 export const HISTORY_OVERFLOW_BYTES = 65_536;
 /** Bytes of one mark's slot: the longest line of an alert fits, if it is ASCII. */
 export const MARK_BYTES = 512;
