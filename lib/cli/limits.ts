@@ -96,7 +96,7 @@ export const SURVEY_BYTES = 4 << 20;
 export const SURVEY_DATABASES = 200;
 /** Milliseconds of a move's estimated pause, for stopping and starting the clients. */
 export const MOVE_RESTART_MS = 30_000;
-/** Milliseconds more for each database. `docs/reference/postgres-moving.md` has the method. */
+/** Milliseconds more for each database. `docs/reference/compose-postgres.md` has the method. */
 export const MOVE_DATABASE_MS = 2_000;
 /** Milliseconds more for each relation: a table, index, view or sequence. */
 export const MOVE_RELATION_MS = 10;

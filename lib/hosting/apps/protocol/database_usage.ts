@@ -63,7 +63,7 @@ export interface ServerUsage {
 export interface DatabaseUsage {
   /** Its name in PostgreSQL. */
   readonly name: string;
-  /** Its origin, such as `linked` or `replaced`: see `docs/reference/postgres-status.md`. */
+  /** Its origin, such as `linked` or `replaced`: see "Status" in `replicated-postgres.md`. */
   readonly kind: string;
   /** The role that owns it. */
   readonly owner: string;

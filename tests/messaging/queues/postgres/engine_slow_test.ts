@@ -338,7 +338,7 @@ Deno.test(needing(["postgres"], "queues on PostgreSQL"), async (t) => {
       "muster queue schema",
     );
     const manual = await Deno.readTextFile(
-      new URL("../../../../docs/postgresql.md", import.meta.url),
+      new URL("../../../../docs/reference/postgres-queues.md", import.meta.url),
     );
     const grants = manual.match(/^grant .* to app;$/gm)!.join("");
     await server.query(schemaScript() + grants, server.adminUrl.replace(/postgres$/, "managed"));
