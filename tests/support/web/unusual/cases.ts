@@ -1,18 +1,18 @@
 /** The form of the table of unusual messages, which the quick tests and the proof both play. */
 
-/** Why the proxy differs from some version of Caddy. `http-proxy.md` explains each. */
+/** Why the proxy differs from some version of Caddy. */
 export type Difference =
-  | "ambiguous"
-  | "host"
-  | "target"
-  | "invalid HTTP/2"
-  | "too large"
-  | "unchanged"
-  | "repaired"
-  | "hop-by-hop"
-  | "informational"
-  | "tunnel"
-  | "differs by version"
+  | "ambiguous" // Refused: a load balancer might find another end for the message.
+  | "host" // Refused: the host decides the program, and so its access control.
+  | "target" // Refused: servers disagree about its host or path.
+  | "invalid HTTP/2" // Refused: no client sends it.
+  | "too large" // Refused: each connection could hold that much memory.
+  | "unchanged" // Passed on as it is: a signed URL must not change.
+  | "repaired" // Its meaning is clear.
+  | "hop-by-hop" // Dropped: the header belongs to one connection.
+  | "informational" // Dropped: some HTTP/1 clients, such as Python's, take it for the response.
+  | "tunnel" // Not opened: it would bypass access control.
+  | "differs by version" // Workers should not depend on the client's version of HTTP.
   | "older Caddy";
 
 /** A request or a response. In HTTP/2, its lines become fields, and its chunks DATA frames. */
