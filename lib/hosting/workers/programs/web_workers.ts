@@ -126,6 +126,9 @@ export class WebWorkers {
    */
   async prepareSite(site: WebSite, mustBeClosed: boolean): Promise<AsyncDisposable> {
     const program = { ...this.#program, ...site };
+    // A firewall may have closed or opened the port since the workers started.
+    const running = [...this.#ports].find(([, port]) => this.#routed.has(port));
+    if (mustBeClosed && running && !program.static) await this.#probe(...running);
     if (mustBeClosed && this.exposedAt !== undefined && isGuarded(site.http)) {
       throw new Error(`"${program.name}" ${exposureText(this.exposedAt)}`);
     }
@@ -191,9 +194,8 @@ export class WebWorkers {
 
   async #probe(worker: WorkerNumber, port: number): Promise<void> {
     const { isExposed } = await this.#host.ports();
-    if (!await isExposed(port)) return;
-    this.exposedAt = `*:${port}`;
-    this.#program.warn(worker, exposureText(this.exposedAt));
+    this.exposedAt = await isExposed(port) ? `*:${port}` : undefined;
+    if (this.exposedAt !== undefined) this.#program.warn(worker, exposureText(this.exposedAt));
   }
 
   /** Checks all workers in the rotation now. Resolves with one that fails, if any. */
