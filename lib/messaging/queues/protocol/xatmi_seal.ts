@@ -1,7 +1,7 @@
 /**
  * Reads the metadata of messages from programs that use XATMI, the C API of Oracle Tuxedo. Such a
  * message is "sealed": it is a JSON object with a reserved key, whose value (the descriptor) holds
- * the buffer type, the reply queue and so on. See `docs/reference/xatmi-mapping.md`.
+ * the buffer type, the reply queue and so on. See `scripts/spec/xatmi.md`.
  *
  * @module
  */

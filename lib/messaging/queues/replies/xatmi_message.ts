@@ -3,7 +3,7 @@
  *
  * XATMI is the C API of Oracle Tuxedo, whose programs exchange typed buffers. In JSON, a buffer's
  * type and the queueing options are in a descriptor under the key `SEAL`.
- * `docs/reference/xatmi-mapping.md` specifies the format.
+ * `scripts/spec/xatmi.md` specifies the format.
  *
  * @module
  */

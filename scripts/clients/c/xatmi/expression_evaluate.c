@@ -1,4 +1,4 @@
-/* Evaluates a compiled expression. docs/reference/xatmi-fields.md compares the dialects. */
+/* Evaluates a compiled expression. docs/reference/xatmi-buffers.md compares the dialects. */
 #include "expression.h"
 
 #include <limits.h>

@@ -4,5 +4,5 @@
 // As in endurox-go, one goroutine at a time uses a context and its buffers. All contexts of a
 // process share one connection.
 //
-// The manual is docs/xatmi-go.md.
+// The manual is docs/xatmi.md.
 package atmi

@@ -13,5 +13,5 @@
 //	FML32, UBF       fielded buffers
 //	View             a record: VIEW32, VIEW, X_COMMON or X_C_TYPE
 //
-// The manual is docs/xatmi-go.md, and docs/reference/xatmi-mapping.md specifies the encoding.
+// The manual is docs/xatmi.md, and scripts/spec/xatmi.md specifies the encoding.
 package xatmi
