@@ -263,6 +263,8 @@ Deno.test(needing(["postgres", "mariadb"], "transactions with ORMs"), async (t) 
         command: [PYTHON, "-B", PYTHON_HANDLERS],
         env: { PYTHONPATH: `${CLIENTS}python`, ORDERS: orders.url, STOCK: stock.url },
         services: Array.from(names, ([, name = ""]) => name),
+        // Importing two ORMs can take longer than the default on a busy machine.
+        startTimeoutMs: 120_000,
         concurrency: 2,
       });
       for (const resource of ["orders", "stock"] as const) {
