@@ -14,6 +14,7 @@ import { installedMain } from "../package/installed.ts";
 import { type BatchResult, runBatch } from "./test_batch.ts";
 import { failuresIn, totalOf } from "./test_output.ts";
 import { findTests, isSlowTest, planSlowTests, shardOf, splitRoundRobin } from "./test_plan.ts";
+import { type PoolOptions, runInPool } from "./test_pool.ts";
 
 const isSlow = Deno.args.includes("--slow");
 // Only the output of Deno's default reporter can be shortened.
@@ -24,6 +25,8 @@ const denoFlags = Deno.args.filter((flag) => !/^--(slow$|verbose$|shard=)/.test(
 /** Batches that run at once, per core: many tests wait for a clock or another process. */
 const JOBS_PER_CORE = 2;
 const JOBS = Number(Deno.env.get("DENO_JOBS") ?? navigator.hardwareConcurrency * JOBS_PER_CORE);
+/** Slow batches that run at once while the cores are partly idle, unless `DENO_JOBS` is set. */
+const MOST_JOBS = Deno.env.has("DENO_JOBS") ? JOBS : 2 * JOBS;
 /** The time limit of a suite: well over its duration on two cores, but within CI's own limit. */
 const SUITE_TIMEOUT_MS = (isSlow ? 70 : 15) * 60_000;
 /** How long an interrupted suite waits for its batches: longer than they get to exit. */
@@ -69,33 +72,29 @@ async function runSlow(): Promise<void> {
   const env = { MUSTER_TEST_MAIN: `${directory}/main.js`, MUSTER_TEST_INSTALLED: installed };
   const { first, main, waiting, simulated } = planSlowTests(files);
   await Promise.all([
-    runBatches(first, { jobs: 1, env }).then(() => runBatches(main, { jobs: JOBS, env })),
+    runBatches(first, { jobs: 1, env })
+      .then(() => runBatches(main, { jobs: JOBS, mostJobs: MOST_JOBS, env })),
     runBatches(waiting, { jobs: 1, env }),
     runBatches(simulated, { jobs: JOBS, isSimulation: true }),
   ]);
 }
 
-/** Starts the batches in their order, `jobs` at a time, and prints each one's outcome. */
+/** Starts the batches in their order, and prints each one's outcome. */
 async function runBatches(
   batches: readonly (readonly string[])[],
-  { jobs, env = {}, isSimulation = false }: {
-    jobs: number;
+  { env = {}, isSimulation = false, ...pool }: PoolOptions & {
     env?: Record<string, string>;
     isSimulation?: boolean;
   },
 ): Promise<void> {
   const flags = isSimulation ? denoFlags : [...SHORT_RUN_FLAGS, ...denoFlags];
   const options = { directory, flags, env, isLowPriority: isSimulation, signal };
-  // The jobs share this iterator, so each takes the next batch that none has started.
-  const unstarted = batches.filter((batch) => batch.length > 0).values();
-  await Promise.all(Array.from({ length: jobs }, async () => {
-    for (const batch of unstarted) {
-      if (signal.aborted) return;
-      const result = await runBatch(batch, options);
-      results.push(result);
-      printBatch(batch, result);
-    }
-  }));
+  await runInPool(batches, pool, async (batch) => {
+    if (signal.aborted || batch.length === 0) return;
+    const result = await runBatch(batch, options);
+    results.push(result);
+    printBatch(batch, result);
+  });
 }
 
 function printBatch(batch: readonly string[], { hasPassed, status, lines }: BatchResult): void {

@@ -42,9 +42,19 @@ export const WAITING_TESTS: readonly string[] = [
 export const LONG_TESTS: readonly string[] = [
   "xatmi/installed_slow_test.ts",
   "releases/rolling_upgrade_slow_test.ts",
-  "hosting/apps/master/deploy_processes_slow_test.ts",
-  "hosting/workers/direct/direct_slow_test.ts",
   "manual/examples_test.ts",
+  "cli/commands/project/project_slow_test.ts",
+  "cli/projects/deploy/deploy_project_slow_test.ts",
+  "cli/projects/deploy/replicated_slow_test.ts",
+  "releases/stored_archive_slow_test.ts",
+  "hosting/backups/runs_slow_test.ts",
+  "process/package_test.ts",
+  "hosting/apps/master/deploy_processes_slow_test.ts",
+  "hosting/postgres/loading_slow_test.ts",
+  "cli/commands/project/database_slow_test.ts",
+  "console_api/page_slow_test.ts",
+  "hosting/apps/images/sources_slow_test.ts",
+  "hosting/workers/direct/direct_slow_test.ts",
 ].map((path) => `tests/${path}`);
 
 /**
