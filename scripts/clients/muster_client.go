@@ -2059,7 +2059,7 @@ const (
 )
 
 // jobSteps has the steps and waits of one run. It follows "What a library does" in
-// docs/reference/queue-protocol.md.
+// scripts/spec/workflows.md.
 //
 // Steps go to the checkpoint until the job needs records. Once the handler has used a wait or
 // Attempts, a step returns its value, the application's error or CANCELLED, or its goroutine exits.
@@ -4588,7 +4588,7 @@ func goroutineID() string {
 }
 
 // stepCalls is the replay state of one run. Each part keeps some of the "Replay invariants" in
-// docs/reference/queue-protocol.md, and has the same name in TypeScript and Python.
+// scripts/spec/workflows.md, and has the same name in TypeScript and Python.
 type stepCalls struct {
 	root       *stepScope      // the handler's own calls
 	notes      *stepNotes      // write-ahead notes
@@ -4739,7 +4739,7 @@ const (
 	errorDetails         = "\nmuster.details: " // begins the last line of a record's stack
 )
 
-// A savedError is an error as JSON; see "Saved errors" in docs/reference/queue-protocol.md.
+// A savedError is an error as JSON; see "Saved errors" in scripts/spec/workflows.md.
 type savedError struct {
 	Message string                     `json:"message,omitempty"`
 	Name    string                     `json:"name,omitempty"`

@@ -128,7 +128,7 @@ const callService = [{
   needs: ({ service }: { service: string }): Need[] => [{ action: "call", name: service }],
 }];
 
-/** Grants tickets for the direct path: see `docs/reference/direct-calls.md`. */
+/** Grants tickets for the direct path: see `scripts/spec/direct-calls.md`. */
 export const DIRECT_SERVICE = tableService("muster.direct", { from: "anyone" }, {
   /** A refused ticket is the reply `null`. Only `true` turns an option on. */
   ticket: {

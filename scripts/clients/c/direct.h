@@ -1,4 +1,4 @@
-/* The direct path: see docs/reference/direct-calls.md. Not installed. */
+/* The direct path: see scripts/spec/direct-calls.md. Not installed. */
 #ifndef MUSTER_DIRECT_H
 #define MUSTER_DIRECT_H
 

@@ -15,7 +15,7 @@ const (
 	slowCall       = 10 * time.Millisecond // a call that has run this long at a review moves to the node
 )
 
-// tickets are a worker's end of the direct path: see docs/reference/direct-calls.md.
+// tickets are a worker's end of the direct path: see scripts/spec/direct-calls.md.
 type tickets struct {
 	node *peer
 

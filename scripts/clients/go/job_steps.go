@@ -25,7 +25,7 @@ const (
 )
 
 // jobSteps has the steps and waits of one run. It follows "What a library does" in
-// docs/reference/queue-protocol.md.
+// scripts/spec/workflows.md.
 //
 // Steps go to the checkpoint until the job needs records. Once the handler has used a wait or
 // Attempts, a step returns its value, the application's error or CANCELLED, or its goroutine exits.

@@ -1,7 +1,7 @@
 package muster
 
 // stepCalls is the replay state of one run. Each part keeps some of the "Replay invariants" in
-// docs/reference/queue-protocol.md, and has the same name in TypeScript and Python.
+// scripts/spec/workflows.md, and has the same name in TypeScript and Python.
 type stepCalls struct {
 	root       *stepScope      // the handler's own calls
 	notes      *stepNotes      // write-ahead notes

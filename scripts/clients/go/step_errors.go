@@ -15,7 +15,7 @@ const (
 	errorDetails         = "\nmuster.details: " // begins the last line of a record's stack
 )
 
-// A savedError is an error as JSON; see "Saved errors" in docs/reference/queue-protocol.md.
+// A savedError is an error as JSON; see "Saved errors" in scripts/spec/workflows.md.
 type savedError struct {
 	Message string                     `json:"message,omitempty"`
 	Name    string                     `json:"name,omitempty"`

@@ -4,9 +4,12 @@ import { feed } from "../../support/feed.ts";
 import { FrameDecoder } from "../../../lib/base/wire/mod.ts";
 import { registeredParts } from "../../support/registered_parts.ts";
 import { LIMITS } from "../../support/limits.ts";
-import { DOCUMENT as DOCUMENT_URL, withTables } from "./protocol_tables.ts";
+import { DOCUMENT as MEMBERS_URL, withTables } from "./protocol_tables.ts";
 
-const DOCUMENT = Deno.readTextFileSync(DOCUMENT_URL);
+const DOCUMENT = Deno.readTextFileSync(
+  new URL("../../../docs/reference/protocol.md", import.meta.url),
+);
+const MEMBERS = Deno.readTextFileSync(MEMBERS_URL);
 
 /** The rows of every table whose first cell matches. */
 function rows(shape: RegExp): string[][] {
@@ -45,9 +48,9 @@ Deno.test("the document says who may send and call what as the parts of a node d
   const parts = await registeredParts();
   // `deno run -A tests/base/wire/protocol_tables.ts` writes them
   // anew.
-  assertEquals(withTables(DOCUMENT, parts), DOCUMENT);
+  assertEquals(withTables(MEMBERS, parts), MEMBERS);
   // Each is specified somewhere beside the table that lists it.
-  const text = withTables(DOCUMENT, { messages: [], services: [] });
+  const text = DOCUMENT + withTables(MEMBERS, { messages: [], services: [] });
   const consensus = Deno.readTextFileSync(
     new URL("../../../lib/cluster/consensus/raft/messages.ts", import.meta.url),
   );

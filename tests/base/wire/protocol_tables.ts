@@ -2,7 +2,7 @@ import { markdownTable, withGenerated } from "../../../scripts/dev/markdown_tabl
 import { type RegisteredParts, registeredParts } from "../../support/registered_parts.ts";
 
 /** The document that holds the tables. */
-export const DOCUMENT = new URL("../../../docs/reference/protocol.md", import.meta.url);
+export const DOCUMENT = new URL("../../../scripts/spec/members.md", import.meta.url);
 
 const SENDERS = {
   member: "members",
@@ -41,7 +41,7 @@ export function withTables(document: string, { messages, services }: RegisteredP
   return withGenerated(document, tables);
 }
 
-/** Rewrites the tables of the protocol reference. */
+/** Rewrites the tables of the members' protocol. */
 export async function writeTables(): Promise<void> {
   const document = Deno.readTextFileSync(DOCUMENT);
   Deno.writeTextFileSync(DOCUMENT, withTables(document, await registeredParts()));

@@ -11,6 +11,10 @@ const DOCUMENT = Deno.readTextFileSync(
   new URL("../../../docs/reference/protocol.md", import.meta.url),
 );
 
+/** What members send each other, without the section that only a secured cluster understands. */
+const MEMBERS = Deno.readTextFileSync(new URL("../../../scripts/spec/members.md", import.meta.url))
+  .replace(/^## Member certificates$[^]*/m, "");
+
 interface Step {
   line: number;
   direction: ">" | "<";
@@ -119,8 +123,8 @@ Deno.test("the transcript shows every type of message that the document shows or
   // What only a secured cluster understands cannot be replayed in the clear.
   const document = DOCUMENT.replace(/^## 10\. A secured cluster$[^]*(?=^## 11\. Workers$)/m, "");
   assert(document.length < DOCUMENT.length, "the document has other sections");
-  const examples = [...document.matchAll(/^ {4}\{"type":"([a-z-]+)"/gm)];
-  const rows = [...document.matchAll(/^\| `([a-z-]+)` +\|.*\|$/gm)].filter(([row]) =>
+  const examples = [...(document + MEMBERS).matchAll(/^ {4}\{"type":"([a-z-]+)"/gm)];
+  const rows = [...(document + MEMBERS).matchAll(/^\| `([a-z-]+)` +\|.*\|$/gm)].filter(([row]) =>
     /^\| `(ping|pong|bye|members|status|why|rtt|remove|leave|watch)`/.test(row)
   );
   const documented = new Set([...examples, ...rows].map(([, type = ""]) => type));

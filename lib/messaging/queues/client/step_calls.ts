@@ -7,7 +7,7 @@ import { type StepCall, StepScope } from "./step_scope.ts";
 
 /**
  * The replay state of one run. Each part keeps some of the "Replay invariants" in
- * docs/reference/queue-protocol.md, and has the same name in Python and Go.
+ * scripts/spec/workflows.md, and has the same name in Python and Go.
  */
 export class StepCalls {
   /** The handler's own calls. */

@@ -17,7 +17,7 @@ const PROTOTYPES = new Map<string, WeakRef<object>>();
 /** The most entries in `PROTOTYPES`. */
 const MAX_CLASSES = 1_000;
 
-/** An error as JSON; see "Saved errors" in docs/reference/queue-protocol.md. */
+/** An error as JSON; see "Saved errors" in scripts/spec/workflows.md. */
 export interface SavedError extends Omit<StepError, "stack"> {
   fields?: Record<string, Json>;
   cause?: SavedError;

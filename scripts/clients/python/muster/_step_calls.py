@@ -1,4 +1,4 @@
-"""The parts that keep the "Replay invariants" in docs/reference/queue-protocol.md."""
+"""The parts that keep the "Replay invariants" in scripts/spec/workflows.md."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Saves and restores the errors of steps; see docs/reference/queue-protocol.md."""
+"""Saves and restores the errors of steps; see scripts/spec/workflows.md."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Steps and waits, by the rules of "What a library does" in docs/reference/queue-protocol.md."""
+"""Steps and waits, by the rules of "What a library does" in scripts/spec/workflows.md."""
 
 from __future__ import annotations
 
