@@ -23,7 +23,7 @@ const RULE = /must not commit or roll back/;
 Deno.test("the manual's ORM examples are the tested handlers", () => {
   const words = (text: string) => text.replace(/\s+/g, " ").trim();
   const tested = words(Deno.readTextFileSync(HANDLERS) + Deno.readTextFileSync(PYTHON_HANDLERS));
-  const page = Deno.readTextFileSync(new URL("../../../docs/orms.md", import.meta.url));
+  const page = Deno.readTextFileSync(new URL("../../../docs/reference/orms.md", import.meta.url));
   const bodies = [...page.matchAll(/^(?:async )?(?:def|function) .*\n((?: .*\n)+)/gm)];
   assertEquals(bodies.length, 5);
   for (const [, body = ""] of bodies) assert(tested.includes(words(body)), body);
