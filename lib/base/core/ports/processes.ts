@@ -150,6 +150,8 @@ export interface ImageRoot {
   readonly temporaryPaths?: readonly string[];
   /** Real paths that become directories with this owner, group or mode, in octal digits. */
   readonly directories?: readonly { path: string; uid?: number; gid?: number; mode?: string }[];
+  /** The umask of its programs, in octal. Default: 022. */
+  readonly umask?: string | undefined;
   /** Its host name. Default: the host's. */
   readonly hostname?: string;
   /** Its own network. Default: the host's. */

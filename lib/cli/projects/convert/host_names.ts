@@ -24,7 +24,8 @@ export function hostsOf(viewer: Service, { services, absent }: Stack): Map<strin
   );
   // The networks of a disabled service are unknown. Its names serve only to report their use.
   const claims = [neighbors, absent].flatMap((group) => [
-    ...group.map((service) => ({ name: service.name, service })),
+    ...group.filter((service) => showsName(service, viewer))
+      .map((service) => ({ name: service.name, service })),
     ...group.flatMap((service) => aliasesOf(service, viewer).map((name) => ({ name, service }))),
   ]);
   for (const { name, service } of claims) {
@@ -46,6 +47,12 @@ export function hostsOf(viewer: Service, { services, absent }: Stack): Map<strin
 /** The networks of `service` that `other` is on too. */
 function sharedNetworks({ networks }: Service, other: Service): Service["networks"] {
   return networks.filter(({ name }) => other.networks.some((each) => each.name === name));
+}
+
+/** Whether `use_service_name_alias` leaves the service's own name to `viewer`. */
+function showsName(service: Service, viewer: Service): boolean {
+  const shared = sharedNetworks(service, viewer);
+  return shared.length === 0 || shared.some(({ hasServiceName }) => hasServiceName);
 }
 
 function aliasesOf(service: Service, viewer: Service): string[] {

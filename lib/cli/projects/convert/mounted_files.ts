@@ -60,8 +60,10 @@ export function declaredMounts(
         return [{ type: "external", target, secret, access }];
       }
       if (file) {
-        return pathMounts(service, { setting, source: file, target }, stack)
-          .map((mount) => mount.target === target ? { ...mount, access } : mount);
+        for (const key of Object.keys(access)) {
+          service.report("ignored", `${setting}.${key}`, "Docker ignores it for a file too");
+        }
+        return pathMounts(service, { setting, source: file, target }, stack);
       }
       service.report("refused", setting, `${name} has no value`);
       return [];

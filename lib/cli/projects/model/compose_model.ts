@@ -3,6 +3,7 @@ import { isJsonObject, type JsonObject } from "../../../base/core/mod.ts";
 import { suggestion } from "../../../base/core/shapes/mod.ts";
 import { type Finding, optionLine, type Report, reporter } from "./findings.ts";
 import { entriesOf, fieldOf, objectOf, stringOf, stringsOf } from "./json_values.ts";
+import { jobOptions } from "./jobs.ts";
 import { classify, PROJECT_RULES, SERVICE_RULES } from "./key_rules.ts";
 import { parseSettings, type ServiceSettings } from "./service.ts";
 import { parseOptions, type ServiceOptions } from "./service_options.ts";
@@ -28,7 +29,7 @@ export interface ComposeModel {
 export interface ComposeService extends ServiceSettings {
   /** Its name, which is also its program's. */
   readonly name: string;
-  /** It is `left-out` by `x-muster`, and `disabled` by a profile or by having no replicas. */
+  /** It is `left-out` by `x-muster`, and `disabled` by a profile or if nothing would run it. */
   readonly state: "deployed" | "left-out" | "disabled";
   readonly options: ServiceOptions;
   readonly fromVariables: VariableUse;
@@ -53,8 +54,9 @@ export interface VariableUse {
 /** What Docker's parser has found out about a project. */
 export interface ParsedProject {
   /**
-   * The output of `docker compose config`, with `$` no longer doubled. Each `env_file` is merged
-   * into `environment`, and a secret or config that comes from a variable has it as `content`.
+   * The output of `docker compose config`, with `$` no longer doubled, and its `jobs` among its
+   * `services`. Each `env_file` is merged into `environment`, and a secret or config that comes
+   * from a variable has it as `content`.
    */
   readonly json: JsonObject;
   /** By the name of the service. */
@@ -97,13 +99,16 @@ function parseService(name: string, parsed: ParsedProject, report: Report): Comp
   const extension = fieldOf(json["x-muster"], name);
   // `false` arrives as a string if it comes from a variable or has YAML's `!override`.
   const isLeftOut = stringOf(extension) === "false";
-  const options = parseOptions(isLeftOut ? {} : extension, report);
+  const given = parseOptions(isLeftOut ? {} : extension, report);
+  const isJob = "triggers" in written && !isLeftOut;
+  const scheduled = isJob ? jobOptions(name, objectOf(written["triggers"]), given, report) : given;
+  const options = scheduled ?? given;
   if (parsed.misplacedOptions.includes(name) || "x-muster" in written) {
     report("refused", "x-muster", `move it to the top level, as ${optionLine(name, "…")}`);
   }
   const hasNoReplicas = (options.programFields.replicas ?? settings.replicas) === 0;
   if (hasNoReplicas) report("fact", "deploy.replicas", "it has none, so it is not deployed");
-  const state = entry === undefined || hasNoReplicas ? "disabled" : "deployed";
+  const state = entry === undefined || hasNoReplicas || !scheduled ? "disabled" : "deployed";
   const findings: Finding[] = [];
   classify(withoutImpliedDependencies(written), SERVICE_RULES, reporter(findings, name));
   return {

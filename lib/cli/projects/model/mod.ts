@@ -8,6 +8,7 @@
  * | the project, and which services are deployed    | `compose_model.ts`   |
  * | a service's settings                            | `service.ts`         |
  * | its `volumes`, `configs` and `secrets`          | `mounts.ts`          |
+ * | the `triggers` of a job                         | `jobs.ts`            |
  * | its entry in `x-muster`                         | `service_options.ts` |
  * | which keys are converted, ignored or refused    | `key_rules.ts`       |
  * | the findings, and how they are printed          | `findings.ts`        |

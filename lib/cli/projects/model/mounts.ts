@@ -127,7 +127,7 @@ function parseFile(entry: unknown, section: unknown, directory: string): FileEnt
 }
 
 /** Depending on its version, the parser gives a number, or octal digits. */
-function octalMode(mode: unknown, mask = 0o777): string {
+export function octalMode(mode: unknown, mask = 0o777): string {
   const bits = typeof mode === "number" ? mode : parseInt(stringOf(mode), 8);
   return (bits & mask).toString(8).padStart(4, "0");
 }

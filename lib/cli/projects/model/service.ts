@@ -3,7 +3,7 @@ import { isJsonObject, isLoopback, type JsonObject } from "../../../base/core/mo
 import type { ImageCheck } from "../../../hosting/apps/protocol/mod.ts";
 import { entriesOf, fieldOf, itemsOf, objectOf, stringOf, stringsOf } from "./json_values.ts";
 import { RANGE_PORTS } from "./limits.ts";
-import { type Mounts, parseMounts } from "./mounts.ts";
+import { type Mounts, octalMode, parseMounts } from "./mounts.ts";
 
 /** The keys that are converted. Unless a field says otherwise, an absent key is empty or 0. */
 export interface ServiceSettings extends Mounts {
@@ -17,6 +17,8 @@ export interface ServiceSettings extends Mounts {
   readonly workingDir: string;
   readonly user: string;
   readonly groupAdd: readonly string[];
+  /** Four octal digits. */
+  readonly umask: string | undefined;
   readonly hasInit: boolean;
   /** `tty` or `stdin_open`. */
   readonly isInteractive: boolean;
@@ -78,6 +80,8 @@ interface Network {
   /** Its name in Docker, which several keys of the top-level `networks` may share. */
   readonly name: string;
   readonly isInternal: boolean;
+  /** Whether the service's own name resolves on it. */
+  readonly hasServiceName: boolean;
   readonly aliases: readonly string[];
   readonly ipv4Address: string;
 }
@@ -101,7 +105,7 @@ const UNIT_MS = { ns: 1e-6, us: 1e-3, µs: 1e-3, ms: 1, s: 1_000, m: 60_000, h: 
 
 /** Reads an entry of `services`. `project` declares the volumes and networks that it names. */
 export function parseSettings(service: JsonObject, project: JsonObject): ServiceSettings {
-  const { build, entrypoint } = service;
+  const { build, entrypoint, umask } = service;
   const deploy = objectOf(service["deploy"]);
   const limits = objectOf(objectOf(deploy["resources"])["limits"]);
   return {
@@ -113,6 +117,7 @@ export function parseSettings(service: JsonObject, project: JsonObject): Service
     workingDir: stringOf(service["working_dir"]),
     user: stringOf(service["user"]).replace(/:$/, ""),
     groupAdd: stringsOf(service["group_add"]),
+    umask: stringOf(umask) === "" ? undefined : octalMode(umask),
     hasInit: service["init"] === true,
     isInteractive: Boolean(service["tty"] || service["stdin_open"]),
     stopSignal: stringOf(service["stop_signal"]),
@@ -201,6 +206,7 @@ function parseNetworks(service: JsonObject, project: JsonObject): Network[] {
     name,
     isInternal: entriesOf(project["networks"])
       .some(([key]) => nameOf(key) === name && stringOf(declared(key)["internal"]) === "true"),
+    hasServiceName: stringOf(objectOf(entry)["use_service_name_alias"]) !== "false",
     aliases: stringsOf(objectOf(entry)["aliases"]),
     ipv4Address: stringOf(objectOf(entry)["ipv4_address"]),
   });

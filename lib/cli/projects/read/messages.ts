@@ -8,6 +8,8 @@ const UNSET = /The \\?"(\w+)\\?" variable is not set/g;
 const WARNING = /^time=\S+ level=warning |^WARN\[/;
 /** After its path, an error about an environment file quotes that file's contents. */
 const ENV_FILE_ERROR = /failed to (?:read|load) (?:env file )?(.+?): (line \d+)?/;
+/** A key of the specification that an older parser refuses. Its words depend on its version. */
+const NEW_KEY = /additional propert(?:y|ies) .*?\b(umask|use_service_name_alias|jobs)\b/i;
 
 /**
  * Why the parser has failed.
@@ -22,12 +24,14 @@ export function failureText(stderr: string, values: readonly string[]): string {
   if (/^cannot override x-muster\S*$/.test(text)) {
     return `${text}: write !override before its value`;
   }
+  const [, key] = NEW_KEY.exec(text) ?? [];
+  const advice = key ? `. If it is in the right place, upgrade Docker Compose: 5.8 has ${key}` : "";
   // After this advice, the parser quotes the whole value, which may be a password with a `$`.
   const unquoted = text.replace(/(?<=escape any \$ with another \$)[^]*/, "");
   // Parts are masked too: the parser splits a port or volume at its colons, and quotes one part.
   const parts = values.flatMap((value) => [value, ...value.split(":")]);
-  return new Masker(parts).mask(unquoted).replaceAll(/\s*\n\s*/g, " ") ||
-    "Docker Compose has failed";
+  const masked = new Masker(parts).mask(unquoted).replaceAll(/\s*\n\s*/g, " ");
+  return masked ? masked + advice : "Docker Compose has failed";
 }
 
 /** The texts in which a variable can be used. */

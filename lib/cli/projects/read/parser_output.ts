@@ -4,7 +4,14 @@ import { objectOf } from "../model/mod.ts";
 
 /** Parses interpolated output. The parser doubles each `$`, so that it could read that again. */
 export function parseOutput(output: string): JsonObject {
-  return JSON.parse(output.replaceAll("$$", "$"));
+  return withJobsAsServices(JSON.parse(output.replaceAll("$$", "$")));
+}
+
+/** Moves `jobs` into `services`, whose namespace they share. Only a job has `triggers`. */
+export function withJobsAsServices(json: JsonObject): JsonObject {
+  const { jobs: _, ...rest } = json;
+  const jobs = sectionOf(json, "jobs").map(([name, job]) => [name, { triggers: {}, ...job }]);
+  return { ...rest, services: Object.fromEntries([...sectionOf(json, "services"), ...jobs]) };
 }
 
 /** The entries of a top-level section, such as `services`. */

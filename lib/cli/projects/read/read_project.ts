@@ -9,7 +9,7 @@ import { findFiles, type ProjectFiles } from "./files.ts";
 import { localPathsOf } from "./local_paths.ts";
 import { failureText, unsetText } from "./messages.ts";
 import { findParser, type Parser, type ParserRun } from "./parser.ts";
-import { parseOutput, sectionOf } from "./parser_output.ts";
+import { parseOutput, sectionOf, withJobsAsServices } from "./parser_output.ts";
 import type { ComposeProject, ProjectOptions } from "./project.ts";
 import { variablesIn, variableUseOf, withoutPassedValues } from "./variables.ts";
 
@@ -41,7 +41,7 @@ export async function readProject(
   const { run, undeclared } = await parseDeclaringVolumes(parser, flags, files);
   // This fails for some valid files, such as those with a variable in the place of a number.
   const rawRun = await parser([...flags, ...UNINTERPOLATED]);
-  const raw: JsonObject | undefined = rawRun.isSuccess ? JSON.parse(rawRun.stdout) : undefined;
+  const raw = rawRun.isSuccess ? withJobsAsServices(JSON.parse(rawRun.stdout)) : undefined;
   const json = run.isSuccess ? parseOutput(run.stdout) : undefined;
   // An unset variable is the usual cause of the parser's own errors too, so it is reported first.
   const unset = unsetText(run.stderr, { json: json ?? raw ?? {}, raw, text });
@@ -175,8 +175,8 @@ function envFileFlags({ envFiles }: ProjectFiles): string[] {
 async function outlineOf(parser: Parser, flags: string[]): Promise<Services> {
   const all = await parser([...flags, "--profile=*", ...AS_YAML]);
   const { stdout } = all.isSuccess ? all : await parser([...flags, ...AS_YAML]);
-  const [, section = ""] = /^services:\n((?: .*\n|\n)*)/m.exec(stdout) ?? [];
-  const blocks = section.matchAll(/^ {2}"?([\w.-]+)"?:\n((?: {4}.*\n|\n)*)/gm);
+  const sections = stdout.match(/^(services|jobs):\n( .*\n|\n)*/gm) ?? [];
+  const blocks = sections.join("").matchAll(/^ {2}"?([\w.-]+)"?:\n((?: {4}.*\n|\n)*)/gm);
   return new Map(Array.from(blocks, ([, name = "", block = ""]) => {
     const keys = Array.from(block.matchAll(/^ {4}([\w-]+):/gm), ([, key]) => [key, null]);
     return [name, Object.fromEntries(keys)];

@@ -44,7 +44,14 @@ import { findInitSystems, possibleInitOf } from "./init_systems.ts";
 import { VolumeSeeds } from "./volume_seeds.ts";
 
 /** The fields of programs that can also apply to hooks and commands. */
-const SHARED_FIELDS = ["user", "userGroups", "directories", "processOne", "network"] as const;
+const SHARED_FIELDS = [
+  "user",
+  "userGroups",
+  "directories",
+  "processOne",
+  "umask",
+  "network",
+] as const;
 
 interface InspectedImage extends ImageAccounts, Inspection {
   readonly image: ReleaseImage;
@@ -157,7 +164,16 @@ export class AppImages {
     const layers = this.#dependencies.images.layersOf(image, application.users);
     const owner = program === undefined ? application.name : `${application.name}/${program}`;
     const env = { HOME: home, ...config.env };
-    const root: ImageRoot = { layers, user, owner, env, temporaryPaths, takesCommands: isWorker };
+    const { umask } = entry;
+    const root: ImageRoot = {
+      layers,
+      user,
+      owner,
+      env,
+      umask,
+      temporaryPaths,
+      takesCommands: isWorker,
+    };
     if (application.image === undefined) return { ...base, image: root };
     const cwd = posix.resolve("/", config.workingDir, entry.cwd ?? ".");
     const listens = isWorker && (entry.http ?? entry.tcp ?? entry.listen) !== undefined;

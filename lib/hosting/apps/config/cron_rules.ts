@@ -28,6 +28,7 @@ export const CRON_FIELDS: readonly string[] = [
     "substitute",
     "setPort",
     "processOne",
+    "umask",
   ],
 ];
 

@@ -13,6 +13,7 @@ const PROCESS_FIELDS = [
   "setPort",
   "stopGroup",
   "processOne",
+  "umask",
   "healthcheck",
   "network",
 ] as const;

@@ -148,6 +148,8 @@ export interface ProgramEntry extends Omit<ProgramOptions, "command"> {
   stopGroup?: boolean;
   /** With `image`: whether it is process 1 of its sandbox. */
   processOne?: boolean;
+  /** With `image`: the permissions that its new files lack, in octal. */
+  umask?: string;
   /** With `image`: a check that runs inside each worker. */
   healthcheck?: string | readonly string[] | HealthcheckEntry;
   /** With `image`: what appears, read-only, at each of these paths in the image. */
@@ -1055,6 +1057,12 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     ...BOOLEAN,
     description: "With `image`: whether it is process 1, as in Docker without `--init`.",
     whenAbsent: '`true` with `"users": "image"`, or for an init system',
+    isApplicationOnly: true,
+  },
+  umask: {
+    ...string('octal digits, like "0027"', { pattern: "^0?[0-7]{3}$" }),
+    description: "With `image`: the permissions that its new files lack.",
+    default: "0022",
     isApplicationOnly: true,
   },
   healthcheck: {

@@ -1,4 +1,4 @@
-/** Tests `entrypoint`, `substitute`, `setPort` and `healthcheck`, from the file to a real node. */
+/** Tests `entrypoint`, `substitute`, `setPort`, `umask` and `healthcheck` on a real node. */
 import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import { foreignSyntaxFaults } from "../../../../lib/hosting/apps/config/foreign_syntax.ts";
 import { unexpandedVariables } from "../../../../lib/hosting/workers/configuration/mod.ts";
@@ -13,6 +13,7 @@ const SECRET = "s3cret-$PORT-$&";
 /** Records what it has got in the file that its first argument names, and logs it. */
 const REPORT = `#!/bin/sh
 name=$1; shift; echo "$*|$URL|$PW|$PORT|$(cat /key)" | tee /data/$name
+umask >/data/$name-umask
 echo reported $name; touch /up
 case $name in web | db) exec httpd -f -p 80;; worker) exec sleep 999;; esac`;
 
@@ -23,6 +24,7 @@ Deno.test("process fields that cannot work are refused, with the reason", () => 
       file: { image: undefined },
       error: 'only with "image"',
     },
+    { program: { umask: "u=rwx" }, error: "octal digits" },
     { program: { entrypoint: "a ${B}", substitute: ["A"] }, error: "no shell runs it" },
     { program: { healthcheck: "a", check: "b" }, error: "either" },
     { program: { healthcheck: "a", protocol: "plain" }, error: "a daemon or a web program" },
@@ -127,13 +129,14 @@ Deno.test(
             http: { port, bind: "127.0.0.1" },
           },
           db: { ...checked("db"), command: "${PW}:$PORT", listen: 80, ports: [80] },
-          worker: { ...checked("worker"), checkRestartMs: 1 },
+          worker: { ...checked("worker"), checkRestartMs: 1, umask: "027" },
           setup: { ...program("setup"), once: true },
           nightly: {
             ...program("nightly"),
             entrypoint: [],
             command: "report nightly ${PW}",
             cron: "0 0 29 2 *",
+            umask: "0000",
           },
         },
       };
@@ -148,6 +151,8 @@ Deno.test(
       await t.step("every kind of process gets it, but not as a variable", async () => {
         await host.muster("schedule run shop/nightly");
         await logged(/(reported nightly)/);
+        const umasks = ["web", "worker", "nightly"].map((name) => reportOf(`${name}-umask`));
+        assertEquals(umasks, ["0022", "0027", "0000"]);
         assertEquals(reportOf("web"), `${SECRET} A=b $PORT|db:${SECRET}||own|key`);
         assertEquals(reportOf("db"), `${SECRET} ${SECRET}:80|db:${SECRET}||80|key`);
         for (const name of ["worker", "setup", "nightly"]) {

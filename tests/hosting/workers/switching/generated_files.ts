@@ -91,6 +91,7 @@ export const FIELD_CHANGES: Readonly<Record<string, FieldChange>> = {
   "setPort": { omitted: "only a deployed application has an image" },
   "stopGroup": { omitted: "only a deployed application has an image" },
   "processOne": { omitted: "only a deployed application has an image" },
+  "umask": { omitted: "only a deployed application has an image" },
   "substitute": { omitted: "only a deployed application has an image" },
   "once": { omitted: "only a deployed application has a rollout" },
   "user": { omitted: "only a deployed application has an image" },

@@ -64,14 +64,19 @@ export function entryOf(
   const { env } = environmentOf(substituted, { PATH, ...image.env });
   const command = image.tools ? toolScript(start.command, image.tools, tools) : substituted.command;
   const hasUsers = start.isolation?.hasImageUsers === true;
+  const umask = image.umask === undefined ? [] : [`umask ${shellQuoted(image.umask)}`];
   const scriptFor = (
     given: Pick<ProgramStart, "command" | "env">,
     { user = image.user, window: innerWindow }: InnerOptions = {},
   ) => {
     const variables = { ...env, ...given.env };
-    if (!hasUsers) return startScript(given.command, start.cwd, variables, tools.command("env"));
-    const access = innerWindow ? grantTerminal(user, tools) : shareStreams(tools);
-    return `{ ${access}\n${startAs(user, given.command, start.cwd, variables, tools)}; }`;
+    const steps = hasUsers
+      ? [
+        innerWindow ? grantTerminal(user, tools) : shareStreams(tools),
+        startAs(user, given.command, start.cwd, variables, tools),
+      ]
+      : [startScript(given.command, start.cwd, variables, tools.command("env"))];
+    return `{ ${[...umask, ...steps].join("\n")}; }`;
   };
   const run = scriptFor({ command });
   const accounts = accountScripts(image, tools);

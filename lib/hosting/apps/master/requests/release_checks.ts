@@ -183,6 +183,9 @@ export class ReleaseChecks {
     const { kind, application, volumeOn, assumedSecrets } = proposal;
     const dependencies = this.#dependencies;
     if (limitsNetwork(application)) await dependencies.version.require(9, 'A program\'s "network"');
+    if (Object.values(application.programs).some(({ umask }) => umask !== undefined)) {
+      await dependencies.version.require(9, 'A program\'s "umask"');
+    }
     if (Object.values(application.queues).some(({ keepIds }) => keepIds !== undefined)) {
       await dependencies.version.require(9, 'The queue option "keepIds"');
     }

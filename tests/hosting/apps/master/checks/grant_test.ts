@@ -184,7 +184,8 @@ const FREE: Record<string, string> = {
     drainTimeoutMs stopTimeoutMs hungAfterMs minHealthyMs replace after group fenced perService
     stopSignal check checkRestartMs singleton replicas etcd tcp.primary listen user
     static static.directory static.fallback static.notFound static.headers
-    entrypoint healthcheck mounts once processOne setPort stopGroup substitute userGroups volumes
+    entrypoint healthcheck mounts once processOne setPort stopGroup substitute umask userGroups
+    volumes
     network network.names network.outbound directories directories.*.uid
     directories.*.gid directories.*.mode
     hostname secrets watch cron timeZone timeoutMs sendAhead ${FREE_FEATURES}`,
