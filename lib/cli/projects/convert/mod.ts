@@ -9,6 +9,7 @@
  * | gathering the facts about each service     | `drafts.ts`                               |
  * | its image                                  | `image_sources.ts`, `data_stores.ts`      |
  * | its volumes and files                      | `storage.ts`, `mounted_files.ts`          |
+ * | the owners and modes of secrets' files     | `file_access.ts`                          |
  * | the host names that it uses                | `mentions.ts`, `host_names.ts`            |
  * | its ports, and whether it runs once        | `roles.ts`, `addresses.ts`                |
  * | who may visit it                           | `access_rules.ts`, `proxy_rules.ts`       |

@@ -2,6 +2,7 @@
 import { posix } from "node:path";
 import { isWithin, type JsonObject } from "../../../base/core/mod.ts";
 import type { LocalPath } from "../read/mod.ts";
+import { keepsAccess } from "./file_access.ts";
 import { pathInProject } from "./image_sources.ts";
 import { secretNameFor } from "./secret_values.ts";
 import type { Service, Stack } from "./stack.ts";
@@ -60,10 +61,13 @@ export function declaredMounts(
         return [{ type: "external", target, secret, access }];
       }
       if (file) {
-        for (const key of Object.keys(access)) {
-          service.report("ignored", `${setting}.${key}`, "Docker ignores it for a file too");
-        }
-        return pathMounts(service, { setting, source: file, target }, stack);
+        return pathMounts(service, { setting, source: file, target }, stack).map((mount) => {
+          if (mount.target !== target || mount.type === "upload") return mount;
+          if (keepsAccess(service, { target, access }, stack)) return { ...mount, access };
+          const text = `${name} gets mode 0444, since its user could not read it otherwise`;
+          service.report("fact", setting, text);
+          return mount;
+        });
       }
       service.report("refused", setting, `${name} has no value`);
       return [];

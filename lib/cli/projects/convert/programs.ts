@@ -76,6 +76,7 @@ function commandFields(draft: Draft, group: Group, values: SecretValues): JsonOb
   return { ...entrypoint && { entrypoint }, ...command.length > 0 && { command } };
 }
 
+/** As in Docker, a config from a file has that file's mode, whatever the service asks for. */
 function mountSource(mount: Mount, values: SecretValues, { hasImageUsers }: ChosenGroup): unknown {
   if (mount.type === "upload") return mount.local.relative;
   const secret = mount.type === "external"
@@ -113,7 +114,7 @@ function realUserFields({ user, groupAdd, hasInit }: Service): JsonObject {
 function oneUserFields(draft: Draft): JsonObject {
   const { groupAdd, configs, secrets, report } = draft.service;
   if (groupAdd.length > 0) report("ignored", "group_add", "its one user owns every file");
-  if ([...configs, ...secrets].some(({ access, file }) => isSet(access) && !file)) {
+  if ([...configs, ...secrets].some(({ access }) => isSet(access))) {
     report("fact", "mode", "its one user can only read each secret and inline config");
   }
   return { user: oneUserOf(draft) };

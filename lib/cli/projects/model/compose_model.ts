@@ -3,7 +3,7 @@ import { isJsonObject, type JsonObject } from "../../../base/core/mod.ts";
 import { suggestion } from "../../../base/core/shapes/mod.ts";
 import { type Finding, optionLine, type Report, reporter } from "./findings.ts";
 import { entriesOf, fieldOf, objectOf, stringOf, stringsOf } from "./json_values.ts";
-import { jobOptions } from "./jobs.ts";
+import { isManualJob, jobOptions } from "./jobs.ts";
 import { classify, PROJECT_RULES, SERVICE_RULES } from "./key_rules.ts";
 import { parseSettings, type ServiceSettings } from "./service.ts";
 import { parseOptions, type ServiceOptions } from "./service_options.ts";
@@ -100,15 +100,18 @@ function parseService(name: string, parsed: ParsedProject, report: Report): Comp
   // `false` arrives as a string if it comes from a variable or has YAML's `!override`.
   const isLeftOut = stringOf(extension) === "false";
   const given = parseOptions(isLeftOut ? {} : extension, report);
-  const isJob = "triggers" in written && !isLeftOut;
-  const scheduled = isJob ? jobOptions(name, objectOf(written["triggers"]), given, report) : given;
-  const options = scheduled ?? given;
+  const options = isLeftOut ? given : jobOptions(objectOf(written["triggers"]), given, report);
+  const isManual = !isLeftOut && isManualJob(written, extension);
+  if (isManual) {
+    const advice = `to run it in each deploy, add ${optionLine(name, "once: true")}`;
+    report("fact", "triggers", `it has no schedule, so it is not deployed: ${advice}`);
+  }
   if (parsed.misplacedOptions.includes(name) || "x-muster" in written) {
     report("refused", "x-muster", `move it to the top level, as ${optionLine(name, "…")}`);
   }
   const hasNoReplicas = (options.programFields.replicas ?? settings.replicas) === 0;
   if (hasNoReplicas) report("fact", "deploy.replicas", "it has none, so it is not deployed");
-  const state = entry === undefined || hasNoReplicas || !scheduled ? "disabled" : "deployed";
+  const state = entry === undefined || hasNoReplicas || isManual ? "disabled" : "deployed";
   const findings: Finding[] = [];
   classify(withoutImpliedDependencies(written), SERVICE_RULES, reporter(findings, name));
   return {

@@ -1,33 +1,30 @@
 /** Reads the `triggers` of an entry of `jobs`, which in all else is like a service. */
 import type { JsonObject } from "../../../base/core/mod.ts";
-import { optionLine, type Report } from "./findings.ts";
-import { itemsOf, objectOf, stringOf } from "./json_values.ts";
+import type { Report } from "./findings.ts";
+import { isSet, itemsOf, objectOf, stringOf } from "./json_values.ts";
 import type { ServiceOptions } from "./service_options.ts";
 
-/**
- * A job's options with its schedule, unless `x-muster` gives another.
- *
- * @returns `undefined` if nothing would run the job.
- */
+/** Whether this is a job that nothing would run. `extension` is its entry in `x-muster`. */
+export function isManualJob({ triggers }: JsonObject, extension: unknown): boolean {
+  const { cron, once } = objectOf(extension);
+  return triggers !== undefined && !isSet(objectOf(triggers)["schedule"]) && !isSet(cron) &&
+    stringOf(once) !== "true";
+}
+
+/** A service's options with the schedule in its `triggers`, unless `x-muster` gives another. */
 export function jobOptions(
-  name: string,
   { manual, schedule }: JsonObject,
   options: ServiceOptions,
   report: Report,
-): ServiceOptions | undefined {
+): ServiceOptions {
   const schedules = itemsOf(schedule).map(objectOf);
-  const { cron, timezone, concurrency, missed_fires } = schedules[0] ?? {};
+  if (schedules[0] === undefined) return options;
+  const { cron, timezone, concurrency, missed_fires } = schedules[0];
   const programFields = {
-    ...cron !== undefined && { cron: stringOf(cron) },
+    cron: stringOf(cron),
     ...timezone !== undefined && { timeZone: stringOf(timezone) },
     ...options.programFields,
   };
-  if (programFields.cron === undefined) {
-    if (options.once) return options;
-    const advice = `to run it in each deploy, add ${optionLine(name, "once: true")}`;
-    report("fact", "triggers", `it has no schedule, so it is not deployed: ${advice}`);
-    return undefined;
-  }
   if (schedules.length > 1 && options.programFields.cron === undefined) {
     report("refused", "triggers.schedule", "a job can have one schedule: write a job for each");
   }

@@ -19,6 +19,7 @@
  */
 export * from "./compose_model.ts";
 export * from "./findings.ts";
+export { isManualJob } from "./jobs.ts";
 export { isSet, itemsOf, objectOf, stringOf, stringsOf } from "./json_values.ts";
 export type { VolumeEntry } from "./mounts.ts";
 export { type Build, DOCKER_BRIDGE, isRestrictedAddress } from "./service.ts";

@@ -1,7 +1,6 @@
 /** Turns the warnings and errors of `docker compose config` into messages without secrets. */
 import { type JsonObject, Masker } from "../../../base/core/mod.ts";
-import { objectOf } from "../model/mod.ts";
-import { sectionOf } from "./parser_output.ts";
+import { deployedServicesOf, sectionOf } from "./parser_output.ts";
 import { variablesIn } from "./variables.ts";
 
 const UNSET = /The \\?"(\w+)\\?" variable is not set/g;
@@ -62,13 +61,11 @@ export function unsetText(stderr: string, sources: VariableSources): string | un
     "put it in single quotes. docker compose config shows the name";
 }
 
-/** The variables that occur only in services that are disabled, or that `x-muster` leaves out. */
+/** The variables that occur only in services that are not deployed. */
 function unusedVariables({ json, raw }: VariableSources): Set<string> {
-  const isDeployed = (name: string) =>
-    Object.hasOwn(objectOf(json["services"]), name) &&
-    ![false, "false"].some((off) => objectOf(json["x-muster"])[name] === off);
+  const deployed = new Map(deployedServicesOf(json));
   const services = sectionOf(raw, "services");
-  const skipped = services.filter(([name]) => !isDeployed(name));
-  const rest = { ...raw, services: services.filter(([name]) => isDeployed(name)) };
+  const skipped = services.filter(([name]) => !deployed.has(name));
+  const rest = { ...raw, services: services.filter(([name]) => deployed.has(name)) };
   return variablesIn(JSON.stringify(skipped)).difference(variablesIn(JSON.stringify(rest)));
 }

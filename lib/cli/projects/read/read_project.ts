@@ -9,7 +9,7 @@ import { findFiles, type ProjectFiles } from "./files.ts";
 import { localPathsOf } from "./local_paths.ts";
 import { failureText, unsetText } from "./messages.ts";
 import { findParser, type Parser, type ParserRun } from "./parser.ts";
-import { parseOutput, sectionOf, withJobsAsServices } from "./parser_output.ts";
+import { deployedServicesOf, parseOutput, sectionOf, withJobsAsServices } from "./parser_output.ts";
 import type { ComposeProject, ProjectOptions } from "./project.ts";
 import { variablesIn, variableUseOf, withoutPassedValues } from "./variables.ts";
 
@@ -42,13 +42,13 @@ export async function readProject(
   // This fails for some valid files, such as those with a variable in the place of a number.
   const rawRun = await parser([...flags, ...UNINTERPOLATED]);
   const raw = rawRun.isSuccess ? withJobsAsServices(JSON.parse(rawRun.stdout)) : undefined;
-  const json = run.isSuccess ? parseOutput(run.stdout) : undefined;
+  const { json, stderr } = await withJobEnvironments(run, parser, files);
   // An unset variable is the usual cause of the parser's own errors too, so it is reported first.
-  const unset = unsetText(run.stderr, { json: json ?? raw ?? {}, raw, text });
+  const unset = unsetText(stderr, { json: json ?? raw ?? {}, raw, text });
   if (unset !== undefined) throw invalid(files, unset);
   if (json === undefined) {
     const values = await variableValues([...variablesIn(text + rawRun.stdout)], parser, files);
-    throw invalid(files, failureText(run.stderr, [...values.values()]));
+    throw invalid(files, failureText(stderr, [...values.values()]));
   }
   await checkOptionsAreMerged(parser, flags, files);
 
@@ -70,6 +70,45 @@ export async function readProject(
       `Docker would refuse the file until it lists these under "volumes": ${undeclared.join(", ")}`,
     ],
   };
+}
+
+/**
+ * Parses a run's output. The parser merges `env_file` into `environment` only for services, so it
+ * gets those two keys of each job again as a service. There is no `json` if either run has failed.
+ */
+async function withJobEnvironments(
+  run: ParserRun,
+  parser: Parser,
+  files: ProjectFiles,
+): Promise<{ json?: JsonObject; stderr: string }> {
+  if (!run.isSuccess) return run;
+  const json = parseOutput(run.stdout);
+  const jobs = deployedServicesOf(json).filter(([, { triggers, env_file }]) =>
+    triggers && env_file
+  );
+  if (jobs.length === 0) return { json, stderr: run.stderr };
+  const standIns = jobs.map((
+    [name, { env_file, environment }],
+  ) => [name, { env_file, environment }]);
+  const merged = await parseServices(Object.fromEntries(standIns), parser, files);
+  const stderr = run.stderr + merged.stderr;
+  if (!merged.isSuccess) return { stderr };
+  const services = { ...objectOf(json["services"]) };
+  for (const [name, { environment }] of sectionOf(parseOutput(merged.stdout), "services")) {
+    services[name] = { ...objectOf(services[name]), environment };
+  }
+  return { json: { ...json, services }, stderr };
+}
+
+/** Has the parser complete made-up services, with the project's variables. A `$` in them is text. */
+function parseServices(
+  services: JsonObject,
+  parser: Parser,
+  files: ProjectFiles,
+): Promise<ParserRun> {
+  const flags = ["--file=-", "--project-name=probe", `--project-directory=${files.directory}`];
+  const input = JSON.stringify({ services }).replaceAll("$", () => "$$");
+  return parser([...flags, ...envFileFlags(files), ...AS_JSON, "--no-consistency"], input);
 }
 
 /** Finds what the interpolated output hides. `outline` has the services of all profiles. */
@@ -191,9 +230,8 @@ async function variableValues(
 ): Promise<Map<string, string>> {
   const valid = names.filter((name) => /^[A-Za-z_]\w*$/.test(name));
   if (valid.length === 0) return new Map();
-  const probe = JSON.stringify({ services: { probe: { image: "probe", environment: valid } } });
-  const flags = ["--file=-", "--project-name=probe", `--project-directory=${files.directory}`];
-  const { isSuccess, stdout } = await parser([...flags, ...envFileFlags(files), ...AS_JSON], probe);
+  const probe = { image: "probe", environment: valid };
+  const { isSuccess, stdout } = await parseServices({ probe }, parser, files);
   const [, service] = sectionOf(isSuccess ? parseOutput(stdout) : {}, "services")[0] ?? [];
   return new Map(
     Object.entries(objectOf(service?.["environment"]))

@@ -3,9 +3,10 @@ import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import type { JsonObject } from "../../../../lib/base/core/mod.ts";
 import { failureText } from "../../../../lib/cli/projects/read/messages.ts";
 import { parseOutput } from "../../../../lib/cli/projects/read/parser_output.ts";
-import { local, testRows } from "./examples.ts";
+import { type Example, local, testRows } from "./examples.ts";
 
 const ADA = { name: "ada", tags: {}, isTrusted: true, hasUserPool: true };
+const KEY = "web.mounts./run/secrets/key";
 const NIGHTLY = { cron: "0 3 * * *" };
 const NAMELESS = { use_service_name_alias: false };
 
@@ -17,26 +18,57 @@ function withJob(triggers: JsonObject): Record<string, JsonObject> {
   return { web: {}, clean: { triggers } };
 }
 
+function withKey(settings: JsonObject, access: JsonObject): Example {
+  return {
+    services: { web: { ...settings, secrets: [{ source: "key", ...access }] } },
+    top: { secrets: { key: { file: local("key") } } },
+    paths: { key: { kind: "file", text: "k" } },
+    hosts: [ADA],
+  };
+}
+
+function liveKey(user: string): Record<string, JsonObject> {
+  const mounts = { "/run/secrets/key": { secret: "FILE_KEY", uid: 33, mode: "0400" } };
+  return { "shop-web": { programs: { web: { user, mounts } } } };
+}
+
 testRows([
   {
-    name: "as in Docker, a secret from a file ignores uid, gid and mode",
-    services: {
-      web: {
-        user: "1000",
-        secrets: [{ source: "key", uid: "33", gid: "33", mode: 0o400 }],
-        configs: [{ source: "env", target: "/env", mode: 0o400 }],
-      },
-    },
-    top: { secrets: { key: { file: local("key") } }, configs: { env: { file: local(".env") } } },
-    paths: { key: { kind: "file", text: "k" }, ".env": { kind: "file", text: "A=b" } },
-    hosts: [ADA],
-    fields: {
-      "web.mounts./run/secrets/key.uid": undefined,
-      "web.mounts./run/secrets/key.gid": undefined,
-      "web.mounts./run/secrets/key.mode": undefined,
-      "web.mounts./env.mode": undefined,
-    },
-    noted: /^Ignored: configs.mode, secrets.gid, secrets.mode, secrets.uid$/m,
+    name: "a secret from a file loses an owner and mode that would lock its service out",
+    ...withKey({ user: "1000" }, { uid: "33", gid: "33", mode: 0o400 }),
+    fields: { [KEY]: { secret: "FILE_KEY#" } },
+    noted: /web \(secrets\): .*key.*could not read/,
+  },
+  {
+    name: "that includes a file for root alone, if the image names another user",
+    ...withKey({}, { mode: 0o440 }),
+    images: { web: { user: "node" } },
+    fields: { [KEY]: { secret: "FILE_KEY#" } },
+  },
+  ...[
+    { user: "", access: { uid: "999", mode: 0o600 } },
+    { user: "999", access: { uid: "999", mode: 0o600 } },
+    { user: "postgres", access: { uid: "999", mode: 0o600 } },
+    { user: "999:70", access: { gid: "70", mode: 0o640 } },
+    { user: "999", group_add: ["70"], access: { gid: "70", mode: 0o640 } },
+    { user: "999", access: { mode: 0o555 } },
+  ].map(({ access, ...settings }) => ({
+    name: `it keeps ${JSON.stringify(access)} for ${JSON.stringify(settings)}, who may read it`,
+    ...withKey(settings, access),
+    fields: { [`${KEY}.mode`]: `0${access.mode.toString(8)}` },
+    noted: /^$/,
+  })),
+  {
+    name: "a deployed secret keeps them, so that its service does not restart",
+    ...withKey({ user: "1000" }, { uid: "33", mode: 0o400 }),
+    liveFiles: liveKey("1000"),
+    fields: { [KEY]: { secret: "FILE_KEY#", uid: 33, mode: "0400" } },
+  },
+  {
+    name: "it loses them if the service's user changes",
+    ...withKey({ user: "1000" }, { uid: "33", mode: 0o400 }),
+    liveFiles: liveKey("33"),
+    fields: { [KEY]: { secret: "FILE_KEY#" } },
   },
   {
     name: "umask applies, also if it is 0, and only its permission bits",
@@ -105,6 +137,11 @@ testRows([
     services: withJob({ manual: true }),
     fields: { "shop-clean": undefined },
     noted: /clean \(triggers\): .*not deployed.*once: true/,
+  },
+  {
+    name: "an empty schedule is refused",
+    services: withJob({ schedule: [{}] }),
+    refused: /clean.*cron/,
   },
   {
     name: "with once, it runs in each deploy",

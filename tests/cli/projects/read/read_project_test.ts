@@ -2,6 +2,7 @@
 import fc from "fast-check";
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { dirname } from "node:path";
+import type { Ports, Processes } from "../../../../lib/base/core/mod.ts";
 import { systemPorts } from "../../../../lib/base/io/mod.ts";
 import { UsageError } from "../../../../lib/cli/exit_code.ts";
 import {
@@ -14,18 +15,42 @@ import {
   withDefaults,
   withoutPassedValues,
 } from "../../../../lib/cli/projects/read/variables.ts";
+import { processesOf } from "../../../../lib/hosting/workers/programs/mod.ts";
 import { inFolder } from "../../../support/in_folder.ts";
 import { isInstalled } from "../../../support/is_installed.ts";
 
 const ignore = !isInstalled("docker-compose");
 
-function read(folder: string, files: Record<string, string>, more: Partial<ProjectOptions> = {}) {
+function read(
+  folder: string,
+  files: Record<string, string>,
+  more: Partial<ProjectOptions> = {},
+  ports: () => Ports = systemPorts,
+) {
   for (const [path, text] of Object.entries(files)) {
     Deno.mkdirSync(dirname(`${folder}/${path}`), { recursive: true });
     Deno.writeTextFileSync(`${folder}/${path}`, text);
   }
   const options = { path: folder, name: "shop", overrides: [], profiles: [], envFiles: [] };
-  return readProject({ ...options, ...more }, { ports: systemPorts });
+  return readProject({ ...options, ...more }, { ports });
+}
+
+/**
+ * Lets a parser before 5.8 print `jobs`, which the file calls `x-jobs`. As 5.8 does with a job, it
+ * substitutes their variables, and leaves their `env_file` unread.
+ */
+async function portsWithJobs(): Promise<() => Ports> {
+  const real = await processesOf(systemPorts());
+  const script = 'output=$("$@") && printf %s "$output" | sed s/x-jobs/jobs/';
+  const processes = {
+    check: (program) => real.check(program),
+    startCommand: (start, events) =>
+      real.startCommand(
+        { ...start, command: ["sh", "-c", script, "sh", ...start.command] },
+        events,
+      ),
+  } as Processes;
+  return () => ({ ...systemPorts(), loadProcesses: (loaded) => loaded(processes) });
 }
 
 /** Checks that `web` has an `x-muster` of its own, and that a profile disables `debug`. */
@@ -137,6 +162,56 @@ Deno.test(
         "compose.override.yaml": "x-muster: { web: { listen: 80 } }",
       }).then(({ services }) => JSON.stringify(services[0]?.options), String);
       assertMatch(outcome, /"listen":80,"standby":true|only the last file's x-muster/);
+    }),
+);
+
+const NIGHTLY = "triggers: { schedule: [{ cron: 0 3 * * * }] }";
+
+async function readJob(folder: string, settings: string, options = "{}"): Promise<ComposeProject> {
+  const compose = `services: { web: { image: web } }\nx-muster: { clean: ${options} }\n` +
+    `x-jobs: { clean: { image: clean, ${settings} } }`;
+  const files = {
+    "compose.yaml": compose,
+    ".env": "PW='hun$ter'",
+    "job.env": "A=file\nB=file\nURL=db:${PW}",
+    "unset.env": "A=ab$hunter2",
+    "bad.env": "hunter2/+=\n",
+  };
+  return await read(folder, files, {}, await portsWithJobs());
+}
+
+Deno.test("a job gets its env_file, as secrets", { ignore }, () =>
+  inFolder(async (folder) => {
+    const settings = `${NIGHTLY}, env_file: [{ path: job.env }], environment: { B: $$own }`;
+    const { services: [job], envFiles } = await readJob(folder, settings);
+    const environment = Object.fromEntries(job?.environment ?? []);
+    assertEquals(environment, { A: "file", B: "$own", URL: "db:hun$ter" });
+    assertEquals(job?.fromVariables.environment, ["A", "URL"]);
+    assert(envFiles.includes(`${folder}/job.env`));
+  }));
+
+Deno.test("a fault in a job's env_file is reported, without its contents", { ignore }, async () => {
+  const errors = { bad: /line 1 of \S+bad\.env/, unset: /single quotes/ };
+  for (const [name, error] of Object.entries(errors)) {
+    await inFolder(async (folder) => {
+      const reading = () => readJob(folder, `${NIGHTLY}, env_file: [{ path: ${name}.env }]`);
+      const { message } = await assertRejects(reading, UsageError);
+      assertMatch(message, error);
+      assert(!message.includes("hunter2"), message);
+    });
+  }
+});
+
+Deno.test(
+  "only a job that is deployed needs its variables",
+  { ignore },
+  () =>
+    inFolder(async (folder) => {
+      const manual = 'triggers: { manual: true }, command: ["${UNSET}"], env_file: [gone.env]';
+      assertEquals((await readJob(folder, manual)).services[0]?.state, "disabled");
+      await assertRejects(() => readJob(folder, manual, "{ once: true }"), Error, "not set: UNSET");
+      const unscheduled = 'triggers: { schedule: [{ cron: "${UNSET}" }] }';
+      await assertRejects(() => readJob(folder, unscheduled), Error, "not set: UNSET");
     }),
 );
 
