@@ -44,8 +44,14 @@ export interface PullOrder {
   readonly loginVersion: number | undefined;
   /** A login that the operator has sent, which is used in place of that secret. */
   readonly login?: string;
+  /** The image to take in place of the one that the tag names. */
+  readonly digest?: string;
+  /** Records that save fetching the manifests, if one has the wanted digest. */
+  readonly known?: readonly ReleaseImage[];
   /** Whether to describe the image without downloading its layers. */
   readonly isDryRun: boolean;
+  /** With `isDryRun`: whether to download them after all if the image is not `known`. */
+  readonly downloadsNew?: true;
   /** Whether the image's record includes its `HEALTHCHECK`. */
   readonly recordsCheck?: true;
   /** Other applications whose layers can be reused here, since the operator may deploy them too. */

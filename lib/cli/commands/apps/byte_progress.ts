@@ -23,11 +23,11 @@ export class ByteProgress implements Disposable {
     this.#printedAt = this.#clock.now();
   }
 
-  /** Reports the bytes transferred so far. Completion is left for the caller to report. */
+  /** Reports the bytes transferred so far, of a total that is 0 if unknown. Completion is left for the caller to report. */
   update(bytes: number, totalBytes: number): void {
     if (bytes === totalBytes) return;
     const now = this.#clock.now();
-    const detail = `${formatBytes(bytes)} of ${formatBytes(totalBytes)}`;
+    const detail = formatBytes(bytes) + (totalBytes > 0 ? ` of ${formatBytes(totalBytes)}` : "");
     this.#line.tell(bytes, totalBytes, detail);
     if (this.#isTerminal || now - this.#printedAt < UPLOAD_LINE_MS) return;
     this.#printedAt = now;

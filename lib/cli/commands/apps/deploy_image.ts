@@ -11,6 +11,7 @@ import {
   IMAGES_SERVICE,
   type PullProgress,
   type PullResult,
+  type ReleaseImage,
   type ReleaseImages,
   releaseLayersOf,
   usesImageCheck,
@@ -45,8 +46,23 @@ export interface PlannedDeploy extends ImageOptions {
   readonly login?: string | undefined;
   /** See `ImageRequest.sameAs`. */
   readonly sameAs?: readonly string[];
+  /** What an earlier request has found for this reference, in place of a new lookup. */
+  readonly earlier?: FoundImage | undefined;
+  /** See `ImageRequest.downloadsNew`. */
+  readonly downloadsNew?: boolean;
   /** See `NamedImage.key`. */
   readonly program?: string | undefined;
+}
+
+/** The result of looking up an image in a registry. */
+export interface FoundImage {
+  readonly digest: string;
+  /** See `PullResult.fetched`. */
+  readonly fetched: ReleaseImage | undefined;
+  /** The application that has its layers, unless this is a dry run. */
+  readonly app: string;
+  /** The member where it has them. */
+  readonly member: Member["id"];
 }
 
 /** An image that is ready to be deployed. */
@@ -55,6 +71,8 @@ export interface PreparedImage extends ArchivedImage {
   readonly holders: readonly Member[];
   /** Whether it is the live release's image, and the tag was not looked up. */
   readonly isKept: boolean;
+  /** Absent unless it is from a registry. */
+  readonly found?: FoundImage;
 }
 
 /** All images of a release. */
@@ -141,7 +159,7 @@ export function combineImages(
 async function pull(deploy: PlannedDeploy): Promise<PreparedImage> {
   const { session, isDryRun } = deploy;
   const { member, reply } = await askHolders<PullResult>(isDryRun ? "resolve" : "pull", deploy);
-  const { image, pulledBytes, isKept = false } = reply;
+  const { image, fetched, pulledBytes, isKept = false } = reply;
   const { bytes: earlierBytes = 0 } = (session.facts["pull"] ?? {}) as { bytes?: number };
   session.facts["pull"] = { member: member.name, bytes: earlierBytes + pulledBytes };
   if (pulledBytes > 0) session.say(`Pulled ${formatBytes(pulledBytes)} on ${member.name}`);
@@ -157,7 +175,11 @@ async function pull(deploy: PlannedDeploy): Promise<PreparedImage> {
       `${member.name} has lost a layer since the pull: deploy again`,
     );
   };
-  return { image, read, holders: [member], isKept };
+  const { digest } = image;
+  const found = fetched === undefined && deploy.earlier?.digest === digest
+    ? deploy.earlier
+    : { digest, fetched, app: deploy.plan.app, member: member.id };
+  return { image, read, holders: [member], isKept, found };
 }
 
 async function open(
@@ -196,8 +218,9 @@ async function askHolders<Reply>(
 ): Promise<{ member: Member; reply: Reply }> {
   const { session, plan } = deploy;
   // The member that is asked determines the image's CPU architecture, so prefer one that will run
-  // the programs.
-  const rank = ({ programs }: Member) => programs.length > 0 ? 0 : 1;
+  // the programs. Once the image is chosen, the member that has its layers saves a download.
+  const fetcher = op === "pull" ? deploy.earlier?.member : undefined;
+  const rank = ({ id, programs }: Member) => id === fetcher ? 0 : programs.length > 0 ? 1 : 2;
   const members = deploy.holders.toSorted((one, other) => rank(one) - rank(other)).slice(
     0,
     UPLOAD_TRIES,
@@ -219,8 +242,10 @@ async function askHolders<Reply>(
 async function ask(
   op: ImageRequest["op"],
   member: Member,
-  { session, context, request, refresh, login, program, sameAs = [] }: PlannedDeploy,
+  deploy: PlannedDeploy,
 ): Promise<unknown> {
+  const { session, context, request, refresh, login, program, earlier, downloadsNew } = deploy;
+  const sameAs = new Set([...deploy.sameAs ?? [], ...earlier ? [earlier.app] : []]);
   const body: ImageRequest = {
     op,
     member: member.id,
@@ -228,7 +253,10 @@ async function ask(
     refresh,
     ...login && { login },
     ...program !== undefined && { program },
-    ...sameAs.length > 0 && { sameAs: [...sameAs] },
+    ...earlier && { digest: earlier.digest },
+    ...earlier?.fetched && { fetched: earlier.fetched },
+    ...downloadsNew && { downloadsNew },
+    ...sameAs.size > 0 && { sameAs: [...sameAs] },
   };
   const call = { service: IMAGES_SERVICE.name, body: body as Sendable };
   using progress = new ByteProgress(session, context, "pull", `Pulling on ${member.name}`);

@@ -52,9 +52,9 @@ export function assumptionsOf(
   return { assumedSecrets: Object.keys(secrets) };
 }
 
-/** Validates an application's file, with another image if one is given. */
-export function applicationOf({ file }: ConvertedApplication, image?: string): Application {
-  return readApplication({ ...file, ...image && { image } });
+/** Validates an application's file. */
+export function applicationOf({ file }: ConvertedApplication): Application {
+  return readApplication(file);
 }
 
 /** Has the master `compare` an application's secrets, if any, or `stage` them for a rollout. */

@@ -1,11 +1,12 @@
 /**
  * The images of a project. The conversion needs their settings, so they are looked up or built
- * first. Layers are downloaded only after the plan, for the applications that change.
+ * first. Unless this is a dry run, the lookup of a new image also downloads it, which saves requests
+ * that a registry counts. After the plan, each application that changes gets its layers.
  */
 import { ClusterError, REGISTRY_LOGIN } from "../../../base/core/mod.ts";
 import {
-  type Application,
   imagesOf,
+  imageSourceName,
   type NamedImage,
   parseReference,
   registryLoginFault,
@@ -58,8 +59,6 @@ export class ProjectImages implements AsyncDisposable {
   readonly #logins: Logins;
   readonly #cleanup = new AsyncDisposableStack();
   readonly #byService = new Map<string, PreparedImage>();
-  /** The services whose tag is replaced with a reference by digest. */
-  readonly #pinned = new Map<string, string>();
 
   constructor(deployment: Deployment, logins: Logins) {
     this.#deployment = deployment;
@@ -68,10 +67,7 @@ export class ProjectImages implements AsyncDisposable {
 
   /** Looks up or builds every image, and returns their settings by service. */
   async resolve(apps: readonly ConvertedApplication[]): Promise<Record<string, ImageConfig>> {
-    await forEachApp(apps, async (app) => {
-      for (const use of pulledBy(app)) await this.#choose(use);
-    });
-    await this.#alignTags(apps.flatMap(pulledBy));
+    await this.#lookUp(apps);
     const built = apps.flatMap(usesOf).filter(({ source }) => typeof source !== "string");
     // Builds run one at a time, because the builder prints to the terminal.
     for (const alike of Map.groupBy(built, buildKeyOf).values()) await this.#build(alike);
@@ -107,11 +103,6 @@ export class ProjectImages implements AsyncDisposable {
     return this.imageOf(service);
   }
 
-  /** The application to deploy, which names that image. */
-  applicationOf(app: ConvertedApplication): Application {
-    return applicationOf(app, this.#pinned.get(app.services[0] as string));
-  }
-
   /** Has members download the chosen images, each once, except those that were built here. */
   async pull(apps: readonly ConvertedApplication[]): Promise<void> {
     const digests = new Map(apps.map((app) => [
@@ -132,8 +123,8 @@ export class ProjectImages implements AsyncDisposable {
   }
 
   async #pull(use: ImageUse, download: Download): Promise<void> {
-    const { digest, source } = this.#chosenFor(use).image;
-    await this.#choose(use, download);
+    const { image: { digest, source }, found } = this.#chosenFor(use);
+    await this.#choose(use, found, download);
     if (this.#chosenFor(use).image.digest === digest) return;
     throw new ClusterError(
       "ROLLOUT_CONFLICT",
@@ -142,30 +133,42 @@ export class ProjectImages implements AsyncDisposable {
   }
 
   /**
-   * Gives services with the same tag the same image. A service with volumes keeps its image when
-   * the tag moves, and its workers and migrations must not run ahead of it.
+   * Looks each tag up once, since registries limit that, and gives its services the same image. A
+   * service with volumes keeps its image when the tag moves, and its workers and migrations must
+   * not run ahead of it. So those with volumes go first.
    */
-  async #alignTags(uses: readonly ImageUse[]): Promise<void> {
-    for (const [source, alike] of Map.groupBy(uses, (use) => this.#chosenFor(use).image.source)) {
-      const images = alike.map((use) => this.#chosenFor(use));
-      const { digest } = (images.find(({ isKept }) => isKept) ?? images[0] as PreparedImage).image;
-      // Without volumes, an application has only one service.
-      const ahead = alike.filter((use) =>
-        this.#chosenFor(use).image.digest !== digest && use.file["volumes"] === undefined
-      );
-      for (const service of ahead.flatMap(({ services }) => services)) {
-        this.#pinned.set(service, `${source}@${digest}`);
+  async #lookUp(apps: readonly ConvertedApplication[]): Promise<void> {
+    const ordered = [...apps.filter(hasVolumes), ...apps.filter((app) => !hasVolumes(app))];
+    const previous = previousWithImage(ordered);
+    const kept = new Map<string, PreparedImage["found"]>();
+    const current = new Map<string, PreparedImage["found"]>();
+    await forEachApp(ordered, async (app) => {
+      for (const use of pulledBy(app)) {
+        const name = imageSourceName(use.source);
+        const isHeldBack = kept.has(name) && !hasVolumes(app);
+        await this.#choose(use, (isHeldBack ? kept : current).get(name));
+        const chosen = this.#chosenFor(use);
+        const isKept = chosen.isKept || isHeldBack;
+        (isKept ? kept : current).set(name, chosen.found);
+        for (const service of use.services) this.#byService.set(service, { ...chosen, isKept });
       }
-      await forEachApp(ahead, (use) => this.#choose(use));
-    }
+    }, ({ name }) => previous.get(name) ?? []);
   }
 
-  /** Without `download`, it only looks the image up, or builds it. */
-  async #choose(use: ImageUse, download?: Download): Promise<void> {
+  /**
+   * Without `download`, it only looks the image up, or builds it.
+   *
+   * @param earlier the image to take in place of the one that the tag names.
+   */
+  async #choose(
+    use: ImageUse,
+    earlier?: PreparedImage["found"],
+    download?: Download,
+  ): Promise<void> {
     const isDryRun = download === undefined;
     const { args, context, project, steps } = this.#deployment;
     const session = this.#deployment.session.branch(labelOf(use));
-    const application = this.applicationOf(use);
+    const application = applicationOf(use);
     const { source } = use;
     const request = { ...requestFor(this.#deployment, application), ...assumptionsOf(use) };
     const plan = await session.ask({ op: "plan", ...request });
@@ -179,6 +182,8 @@ export class ProjectImages implements AsyncDisposable {
       plan,
       holders: steps.holdersOf(session, plan),
       isDryRun,
+      earlier,
+      downloadsNew: isDryRun && !args.isOn("dry-run"),
       ...download,
       directory: project.directory,
       refresh: args.isOn("pull") || followsTag,
@@ -207,6 +212,21 @@ function usesOf(app: ConvertedApplication): ImageUse[] {
 
 function pulledBy(app: ConvertedApplication): ImageUse[] {
   return usesOf(app).filter(({ source }) => typeof source === "string");
+}
+
+function hasVolumes({ file }: ConvertedApplication): boolean {
+  return file["volumes"] !== undefined;
+}
+
+/** For each application, the last one before it that names each of its images. */
+function previousWithImage(apps: readonly ConvertedApplication[]): Map<string, string[]> {
+  const lastUsers = new Map<string, string>();
+  return new Map(apps.map((app) => {
+    const images = pulledBy(app).map(({ source }) => imageSourceName(source));
+    const previous = images.flatMap((image) => lastUsers.get(image) ?? []);
+    for (const image of images) lastUsers.set(image, app.name);
+    return [app.name, previous];
+  }));
 }
 
 /** Equal for images that can share a build. `on` may select another CPU architecture. */

@@ -359,7 +359,7 @@ async function planApp(
 ): Promise<PlannedApp> {
   const { args, context, project, session, steps } = deployment;
   const before = view.apps.find(({ name }) => name === app.name);
-  const application = images.applicationOf(app);
+  const application = applicationOf(app);
   const prepared = images.imagesOf(app);
   const needsHome = defaultVolumesOf(application).length > 0 && !before?.volumes.length;
   const volumeOn = needsHome ? args.text("volume-on") : undefined;

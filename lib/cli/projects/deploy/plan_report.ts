@@ -288,9 +288,9 @@ function pauseFacts(app: PlannedApp): string[] {
 }
 
 function keptImageFacts(app: PlannedApp): string[] {
-  const isHeldBack = [...app.images].some(([service, { isKept, image }]) => {
+  const isHeldBack = [...app.images].some(([service, { isKept }]) => {
     const written = String(imageFor(applicationOf(app), service)?.source);
-    return (isKept || image.source.includes("@")) && !written.includes("@");
+    return isKept && !written.includes("@");
   });
   return isHeldBack ? ["The tag keeps its image; --pull looks for a newer one"] : [];
 }

@@ -129,6 +129,12 @@ export class MemberFiles implements ReleaseStore {
     return this.#storage.use(app, async ({ store }) => (await store.indexOf(files.id)).layers);
   }
 
+  /** The layers that any of these applications has here. */
+  async storedLayers(apps: readonly string[]): Promise<Layer[]> {
+    const lists = apps.map((app) => this.#storage.use(app, ({ store }) => store.layers()));
+    return (await Promise.all(lists)).flat();
+  }
+
   /** The layers that this application's store lacks, even if another application has them. */
   missingLayers(app: string, layers: readonly Layer[]): Promise<Layer[]> {
     return this.#storage.use(app, ({ store }) => Promise.resolve(store.missingLayers(layers)));

@@ -126,6 +126,17 @@ export class ObjectStore {
     return parseIndex(await this.#readWhole([id, INDEX_BYTES]));
   }
 
+  /** The layers of all complete manifests. */
+  async layers(): Promise<Layer[]> {
+    if (this.#disk.files.info(this.#complete) === undefined) return [];
+    const layers: Layer[] = [];
+    for (const id of (await this.#disk.files.list(this.#complete)).filter(isHash)) {
+      // Garbage collection may delete a manifest meanwhile.
+      layers.push(...await this.indexOf(id).then((index) => index.layers, () => []));
+    }
+    return layers;
+  }
+
   /** The given layers that are not stored, without duplicates. */
   missingLayers(layers: readonly Layer[]): Layer[] {
     return [...new Map(layers)].filter(([hash, bytes]) => this.#sizeOf(hash) !== bytes);

@@ -137,7 +137,7 @@ export function hashIn(digest: string): string {
 
 function layerOf(descriptor: unknown): Layer {
   const { mediaType, size } = fieldsIn(descriptor);
-  // A foreign layer has `urls`, from which skopeo would download it instead of from the registry.
+  // A foreign layer has `urls`, and skopeo does not download it.
   // Go's JSON parser, which skopeo uses, ignores the case of field names, so this check does too.
   const isForeign = Object.entries(fieldsIn(descriptor))
     .some(([name, urls]) => /^urls$/iu.test(name) && Array.isArray(urls) && urls.length > 0);
@@ -157,13 +157,18 @@ export function describeImage(
 ): ReleaseImage {
   const { architecture, layers } = known;
   if (!matchesPlatform(document, architecture)) throw wrongPlatform([document], architecture);
-  if (layers.length === 0) throw unusable("it has no layers");
+  checkLayers(layers);
   const image = { ...known, config: configOf(fieldsIn(fieldsIn(document)["config"])) };
-  checkLimit("layers", layers.length, IMAGE_LAYERS);
-  checkLimit("bytes of layers", layerBytes(layers), IMAGE_BYTES);
   const settings = JSON.stringify(withoutCheck(image));
   checkLimit("bytes of settings", utf8Bytes(settings), IMAGE_RECORD_BYTES);
   return image;
+}
+
+/** Throws unless an image may have these layers. */
+export function checkLayers(layers: readonly Layer[]): void {
+  if (layers.length === 0) throw unusable("it has no layers");
+  checkLimit("layers", layers.length, IMAGE_LAYERS);
+  checkLimit("bytes of layers", layerBytes(layers), IMAGE_BYTES);
 }
 
 function checkLimit(what: string, actual: number, limit: number): void {

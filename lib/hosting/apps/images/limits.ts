@@ -14,6 +14,8 @@ export const WAITING_PULLS = 256;
 export const PULL_POLL_MS = 250;
 /** Milliseconds without a byte after which a pull fails: skopeo retries a 429 for 30 s. */
 export const PULL_SILENCE_MS = 90_000;
+/** Milliseconds for checking a tag with HEAD: three requests, after which skopeo can still do it. */
+export const TAG_CHECK_MS = 5_000;
 /** Milliseconds that a download may take: enough for the largest allowed image at 20 Mbit/s. */
 export const PULL_MS = 3_600_000;
 /** Characters of skopeo's own error that a message quotes: a registry may send a whole page. */

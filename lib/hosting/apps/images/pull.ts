@@ -1,14 +1,33 @@
 /**
  * Pulls a container image from a registry with the tool skopeo. It resolves a reference like
  * `node:24` to a manifest, and downloads the layers that the application lacks on this member.
+ *
+ * Docker Hub's quota counts each GET of a manifest, and each run of skopeo makes one. So an image
+ * that is known needs no run, and a new one needs two: one for the index, and one that downloads the
+ * platform's manifest, the configuration and the layers together.
  */
 import { ClusterError, type Processes, sleep } from "../../../base/core/mod.ts";
 import type { ImageReference } from "../config/mod.ts";
-import { type Disk, hashOf, type Layer, layerBytes, type MemberFiles } from "../files/mod.ts";
+import {
+  type Disk,
+  hashOf,
+  IMAGE_BYTES,
+  type Layer,
+  layerBytes,
+  type MemberFiles,
+} from "../files/mod.ts";
 import type { PullProgress, PullResult, ReleaseImage } from "../protocol/mod.ts";
-import { ARCHITECTURE, describeImage, findManifest, hashIn, parseDocument } from "./documents.ts";
+import {
+  ARCHITECTURE,
+  checkLayers,
+  describeImage,
+  findManifest,
+  hashIn,
+  parseDocument,
+} from "./documents.ts";
 import { DOCUMENT_BYTES, PULL_MS, PULL_POLL_MS, PULL_SILENCE_MS } from "./limits.ts";
-import { type RegistryLogin, Skopeo } from "./skopeo.ts";
+import { credentialsFor, type RegistryLogin, Skopeo } from "./skopeo.ts";
+import { digestOfTag } from "./tag_check.ts";
 
 /** The inputs of one pull. */
 export interface PullSetting {
@@ -19,8 +38,10 @@ export interface PullSetting {
   readonly siblings: readonly string[];
   readonly reference: ImageReference;
   readonly login: RegistryLogin | undefined;
-  /** Whether to describe the image, and download no layer. */
-  readonly isDryRun: boolean;
+  /** Records that save fetching the manifests, if one has the digest that the reference names. */
+  readonly known: readonly ReleaseImage[];
+  /** For which images the layers are downloaded: any, only one that is not `known`, or none. */
+  readonly downloads: "all" | "new" | "none";
   readonly signal: AbortSignal;
   /** Called regularly with the number of bytes downloaded so far. */
   progress(progress: PullProgress): void;
@@ -60,68 +81,113 @@ class Pull {
     this.#skopeo = new Skopeo({ ...setting, directory, signal });
   }
 
+  /** Only the first request uses the tag, because a push may move the tag at any time. */
   async run(): Promise<PullResult> {
-    const { files, app, siblings, isDryRun } = this.#setting;
-    const { image, manifest } = await this.#withWatchdog(0, this.#resolve());
-    if (isDryRun) return { image, pulledBytes: 0 };
-    if (siblings.length > 0) await files.reuseLayers(app, image.layers, siblings);
-    const missing = await files.missingLayers(app, image.layers);
-    if (missing.length > 0) await this.#download(manifest, image.layers, missing);
-    return { image, pulledBytes: layerBytes(missing) };
+    const { reference, known, downloads } = this.#setting;
+    let digest = reference.digest ?? await this.#unchangedDigest();
+    const top = digest === undefined ? await this.#readManifest(undefined) : undefined;
+    digest ??= `sha256:${hashOf(top as Uint8Array)}`;
+    const record = known.find((each) => each.digest === digest);
+    if (record && (downloads !== "all" || (await this.#missingOf(record.layers)).length === 0)) {
+      return { image: { ...record, source: reference.full }, pulledBytes: 0 };
+    }
+    return await this.#fetch(digest, top ?? verifyDigest(digest, await this.#readManifest(digest)));
+  }
+
+  /** The digest of a known image, if a free request shows that the tag still names it. */
+  async #unchangedDigest(): Promise<string | undefined> {
+    const { reference, login, known, signal } = this.#setting;
+    if (known.length === 0) return undefined;
+    const { clock } = this.#disk;
+    const digest = await digestOfTag(reference, credentialsFor(reference, login), {
+      clock,
+      signal,
+    });
+    return known.find((each) => each.digest === digest)?.digest;
+  }
+
+  /** Gets the image whose index or only manifest is `top`. */
+  async #fetch(digest: string, top: Uint8Array): Promise<PullResult> {
+    const { files, app, siblings, reference, downloads } = this.#setting;
+    const read = async (wanted: string) => {
+      if (wanted === digest) return top;
+      if (downloads !== "none" && !this.#isDownloaded(hashIn(wanted))) {
+        await this.#download(wanted, await files.storedLayers([app, ...siblings]), 0);
+      }
+      return verifyDigest(wanted, this.#downloaded(wanted) ?? await this.#readManifest(wanted));
+    };
+    const manifest = await findManifest(digest, ARCHITECTURE, read);
+    const { layers } = manifest;
+    checkLayers(layers);
+    const missing = downloads === "none" ? [] : await this.#missingOf(layers);
+    // Without an index, nothing is downloaded yet. With one, a skipped layer may have been corrupt.
+    const absent = missing.filter(([hash]) => !this.#isDownloaded(hash));
+    if (absent.length > 0) {
+      const skipped = layers.filter(([hash]) => !new Map(absent).has(hash));
+      await this.#download(manifest.digest, skipped, layerBytes(absent));
+    }
+    const config = this.#downloaded(manifest.config) ??
+      await this.#withWatchdog(0, () => this.#skopeo.config(manifest.digest));
+    const facts = { source: reference.full, digest, architecture: ARCHITECTURE, layers };
+    const image = describeImage(facts, parseDocument(verifyDigest(manifest.config, config)));
+    if (missing.length > 0) await this.#store(layers);
+    return { image, fetched: image, pulledBytes: layerBytes(missing) };
+  }
+
+  #readManifest(digest: string | undefined): Promise<Uint8Array> {
+    return this.#withWatchdog(0, () => this.#skopeo.manifest(digest));
+  }
+
+  /** Takes what it can of these layers from the siblings, and returns those that are still needed. */
+  async #missingOf(layers: readonly Layer[]): Promise<Layer[]> {
+    const { files, app, siblings } = this.#setting;
+    if (siblings.length > 0) await files.reuseLayers(app, layers, siblings);
+    return await files.missingLayers(app, layers);
   }
 
   /**
-   * Fetches the image's manifest and configuration. Only the first request uses the tag, and the
-   * others use digests, because a push may point the tag at another image at any time.
+   * Downloads a manifest and all that it names, except the `skipped` layers.
+   *
+   * @param totalBytes the size of the other layers, or 0 if the manifest has not been read yet.
    */
-  async #resolve(): Promise<{ image: ReleaseImage; manifest: string }> {
-    const { reference } = this.#setting;
-    const top = await this.#skopeo.manifest(reference.digest);
-    const digest = reference.digest ?? `sha256:${hashOf(top)}`;
-    const read = async (wanted: string) =>
-      verifyDigest(wanted, wanted === digest ? top : await this.#skopeo.manifest(wanted));
-    const manifest = await findManifest(digest, ARCHITECTURE, read);
-    const config = verifyDigest(manifest.config, await this.#skopeo.config(manifest.digest));
-    const known = {
-      source: reference.full,
-      digest,
-      architecture: ARCHITECTURE,
-      layers: manifest.layers,
-    };
-    return { image: describeImage(known, parseDocument(config)), manifest: manifest.digest };
-  }
-
-  async #download(
-    manifest: string,
-    layers: readonly Layer[],
-    missing: readonly Layer[],
-  ): Promise<void> {
-    const { files, app, progress } = this.#setting;
-    const totalBytes = layerBytes(missing);
+  async #download(manifest: string, skipped: readonly Layer[], totalBytes: number): Promise<void> {
     // The layers briefly take twice their size, since they are copied from here into the store.
     this.#disk.checkRoom(2 * totalBytes);
-    progress({ bytes: 0, totalBytes });
-    // skopeo skips a layer whose file exists, so each layer that we have gets an empty placeholder.
-    const missingHashes = new Set(missing.map(([hash]) => hash));
-    const storedHashes = new Set(layers.map(([hash]) => hash)).difference(missingHashes);
-    for (const hash of storedHashes) {
-      await this.#disk.files.create(`${this.#blobs}/${hash}`, 0o600, [], { isDeferred: true });
-    }
-    await this.#withWatchdog(totalBytes, this.#skopeo.download(manifest));
-    const needed = await files.missingLayers(app, layers);
-    if (needed.some(([hash]) => !missingHashes.has(hash))) {
+    // skopeo skips a layer whose file exists, so each of those gets an empty placeholder.
+    const { files } = this.#disk;
+    const placeholders = [...new Map(skipped).keys()].filter((hash) => !this.#isDownloaded(hash))
+      .map((hash) => `${this.#blobs}/${hash}`);
+    for (const path of placeholders) await files.create(path, 0o600, [], { isDeferred: true });
+    await this.#withWatchdog(totalBytes, () => this.#skopeo.download(manifest));
+    for (const path of placeholders) await files.remove(path);
+  }
+
+  #isDownloaded(hash: string): boolean {
+    return this.#disk.files.info(`${this.#blobs}/${hash}`)?.kind === "file";
+  }
+
+  /** A manifest or configuration, if a download has brought it. Old skopeo converts Docker's. */
+  #downloaded(digest: string): Uint8Array | undefined {
+    if (!this.#isDownloaded(hashIn(digest))) return undefined;
+    return this.#disk.files.readWhole(`${this.#blobs}/${hashIn(digest)}`, DOCUMENT_BYTES);
+  }
+
+  async #store(layers: readonly Layer[]): Promise<void> {
+    const { files, app } = this.#setting;
+    if ((await files.missingLayers(app, layers)).some(([hash]) => !this.#isDownloaded(hash))) {
       throw new ClusterError("UNAVAILABLE", "a stored layer was deleted meanwhile: deploy again");
     }
     await files.importLayers(app, layers, this.#blobs);
   }
 
-  async #withWatchdog<Value>(totalBytes: number, work: Promise<Value>): Promise<Value> {
+  async #withWatchdog<Value>(totalBytes: number, work: () => Promise<Value>): Promise<Value> {
     const finished = new AbortController();
-    const watching = this.#watch(totalBytes, finished.signal).catch((error) =>
+    const earlierBytes = await this.#downloadedBytes();
+    const watching = this.#watch(earlierBytes, totalBytes, finished.signal).catch((error) =>
       this.#limitExceeded.abort(error)
     );
     try {
-      return await work;
+      return await work();
     } finally {
       finished.abort();
       await watching;
@@ -132,17 +198,19 @@ class Pull {
    * Reports progress until `finished`. It throws if the registry stalls or sends too much, or the
    * disk fills up, because skopeo enforces no such limits itself.
    */
-  async #watch(totalBytes: number, finished: AbortSignal): Promise<void> {
+  async #watch(earlierBytes: number, totalBytes: number, finished: AbortSignal): Promise<void> {
     const { clock } = this.#disk;
     const { progress, reference: { registry } } = this.#setting;
+    const limitBytes = totalBytes || IMAGE_BYTES;
     const startedAt = clock.now();
     let lastProgress = { bytes: 0, at: startedAt };
     while (!finished.aborted) {
-      const bytes = await this.#downloadedBytes();
+      const bytes = await this.#downloadedBytes() - earlierBytes;
       if (bytes !== lastProgress.bytes) lastProgress = { bytes, at: clock.now() };
-      progress({ bytes: Math.min(bytes, totalBytes), totalBytes });
-      if (bytes > totalBytes + 2 * DOCUMENT_BYTES) {
-        throw registryFault(`${registry} sent more than the manifest states`);
+      progress({ bytes: Math.min(bytes, limitBytes), totalBytes });
+      if (bytes > limitBytes + 2 * DOCUMENT_BYTES) {
+        const limit = totalBytes > 0 ? "the manifest states" : `the limit of ${IMAGE_BYTES} bytes`;
+        throw registryFault(`${registry} sent more than ${limit}`);
       }
       if (clock.now() - lastProgress.at > PULL_SILENCE_MS) {
         throw registryFault(`${registry} sent nothing for ${PULL_SILENCE_MS / 1_000} s`);
@@ -150,7 +218,7 @@ class Pull {
       if (clock.now() - startedAt > PULL_MS) {
         throw registryFault(`the download did not end within ${PULL_MS / 60_000} minutes`);
       }
-      if (bytes > 0) this.#disk.checkRoom(totalBytes);
+      if (bytes > 0) this.#disk.checkRoom(totalBytes || bytes);
       await sleep(clock, PULL_POLL_MS, finished);
     }
   }

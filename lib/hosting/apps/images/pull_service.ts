@@ -22,6 +22,7 @@ import {
   notIsolated,
   type PullProgress,
   type PullResult,
+  type ReleaseImage,
   withoutCheck,
 } from "../protocol/mod.ts";
 import { ARCHITECTURE } from "./documents.ts";
@@ -104,12 +105,12 @@ export class PullService {
     progress: PullSetting["progress"],
   ): Promise<PullResult> {
     const { files, processes } = this.#dependencies;
-    const { app, kept, isDryRun, siblings = [] } = order;
+    const { app, kept, isDryRun, known = [], siblings = [] } = order;
+    const isComplete = ({ config }: ReleaseImage) =>
+      !(order.recordsCheck && lacksCheckRecord(config));
     // The live release's image comes from other members if possible. The registry is asked if its
     // record is doubtful, or lacks the `HEALTHCHECK` that is now wanted.
-    if (
-      kept?.isDoubtful === false && !(order.recordsCheck && lacksCheckRecord(kept.image.config))
-    ) {
+    if (kept?.isDoubtful === false && isComplete(kept.image)) {
       const isHere = isDryRun ||
         await files.fetch(app, kept.files, { sources: kept.holders, signal }).then(
           () => true,
@@ -118,19 +119,18 @@ export class PullService {
       if (isHere) return { image: kept.image, pulledBytes: 0, isKept: true };
     }
     const { pullImage } = await import("./pull.ts");
-    const reference = {
-      ...parseReference(order.reference),
-      ...kept && { digest: kept.image.digest },
-    };
+    const written = parseReference(order.reference);
+    const digest = kept?.image.digest ?? written.digest ?? order.digest;
     const login = await this.#login(order, signal);
     const result = await pullImage({
       files,
       processes,
       app,
       siblings,
-      reference,
+      reference: { ...written, digest },
+      known: known.filter((each) => each.architecture === ARCHITECTURE && isComplete(each)),
       login,
-      isDryRun,
+      downloads: isDryRun ? (order.downloadsNew ? "new" : "none") : "all",
       signal,
       progress,
     });

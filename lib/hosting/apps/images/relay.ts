@@ -22,6 +22,7 @@ import {
   type PullResult,
   usesImageCheck,
 } from "../protocol/mod.ts";
+import { checkImageRecord } from "./record_shape.ts";
 
 /**
  * Checks an operator's request for an image, and forwards it to the member that it names. That
@@ -37,7 +38,7 @@ export async function relayImageRequest(
   { pipe, rights, signal }: ServedCall,
 ): Promise<PullResult | string> {
   const { op, member, plan: planRequest, refresh = false } = request;
-  const { login, program, sameAs = [] } = request;
+  const { login, program, digest, fetched, downloadsNew, sameAs = [] } = request;
   if (pipe === undefined) {
     throw new ClusterError("BAD_REQUEST", `${IMAGES_SERVICE.name} is a stream`);
   }
@@ -61,6 +62,8 @@ export async function relayImageRequest(
   if (typeof source !== "string") {
     throw new ClusterError("BAD_REQUEST", `${plan.app} has no image from a registry`);
   }
+  // The operator could deploy any record anyway, so this one only has to be well-formed.
+  if (fetched !== undefined) checkImageRecord(fetched, "fetched");
   const { live, liveOthers = [], loginVersion, siblings = [], ...former } = plan.image ?? {};
   const undeployedDigest = former.undeployedDigests?.[program ?? ""] ?? former.undeployedDigest;
   // A tag may name a newer image by now, which could migrate a volume's data on its first start. An
@@ -90,7 +93,10 @@ export async function relayImageRequest(
     reference: source,
     loginVersion,
     ...login !== undefined && { login },
+    ...digest !== undefined && { digest },
+    known: [...fetched ? [fetched] : [], ...image && !isDoubtful ? [image] : []],
     isDryRun: op === "resolve",
+    ...downloadsNew && { downloadsNew },
     ...usesImageCheck(application) && { recordsCheck: true },
     ...deployable.length > 0 && { siblings: deployable },
     ...keepsLiveImage && plan.live &&

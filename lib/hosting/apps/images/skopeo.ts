@@ -63,15 +63,22 @@ export function parseLogin(value: string): RegistryLogin {
   );
 }
 
+/** A login's `USER:PASSWORD`, if it is for this image's registry. */
+export function credentialsFor(
+  { registry }: ImageReference,
+  login: RegistryLogin | undefined,
+): string | undefined {
+  return login?.registry === registry ? login.credentials : undefined;
+}
+
 /** The commands of one pull. */
 export class Skopeo {
   readonly #setting: SkopeoSetting;
   readonly #credentials: string | undefined;
 
   constructor(setting: SkopeoSetting) {
-    const { login, reference } = setting;
     this.#setting = setting;
-    this.#credentials = login?.registry === reference.registry ? login.credentials : undefined;
+    this.#credentials = credentialsFor(setting.reference, setting.login);
   }
 
   /** Fetches a manifest or index by its `digest`, or without one, by the reference's tag. */
@@ -90,7 +97,7 @@ export class Skopeo {
     ]);
   }
 
-  /** Downloads a manifest's layers into `blobs/sha256`, except those that have a file there. */
+  /** Downloads a manifest and its blobs into `blobs/sha256`, except layers with a file there. */
   async download(digest: string): Promise<void> {
     const flags = [
       "--quiet",
@@ -103,8 +110,8 @@ export class Skopeo {
 
   /**
    * The flag that keeps skopeo from recompressing layers, which would change their digests. Ubuntu
-   * 22.04's skopeo 1.4 lacks `--preserve-digests`. The fallback may convert the downloaded
-   * manifest, which is harmless because we never read that file.
+   * 22.04's skopeo 1.4 lacks `--preserve-digests`. The fallback converts a manifest and
+   * configuration in Docker's format, which must then be fetched again.
    */
   async #unchangedLayersFlag(): Promise<string> {
     const help = new TextDecoder().decode(await this.#run(["copy", "--help"]));
@@ -192,17 +199,19 @@ export class Skopeo {
     const denied = this.#credentials === undefined
       ? `the repository does not exist or needs a login${otherLoginNote}: ${setLogin}`
       : `${registry} refused the login for this repository: ${setLogin}`;
+    const advice: Advice = { code: "LOGIN_MISSING", registry, text: setLogin };
+    const user = this.#credentials?.split(":")[0];
+    const limited = user === undefined
+      ? { reason: `without a login${otherLoginNote}: try again later, or ${setLogin}`, advice }
+      : { reason: `for the login ${user}: try again later` };
     const causes: readonly Cause[] = [
       { pattern: /no space left/, reason: "the disk is full" },
       {
         pattern: /too ?many ?requests|\s429\b/i,
-        reason: `${registry} limits the rate of pulls: try again later`,
+        ...limited,
+        reason: `${registry} limits the rate of pulls ${limited.reason}`,
       },
-      {
-        pattern: ACCESS_DENIED,
-        reason: denied,
-        advice: { code: "LOGIN_MISSING", registry, text: setLogin },
-      },
+      { pattern: ACCESS_DENIED, reason: denied, advice },
       { pattern: /(manifest|name) unknown/i, reason: `${registry} has no such image or tag` },
       {
         pattern: /digest did not match|size mismatch/i,

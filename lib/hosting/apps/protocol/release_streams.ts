@@ -14,6 +14,7 @@ import {
   tableService,
   unchecked,
 } from "../../../base/core/shapes/mod.ts";
+import { DIGEST } from "../config/mod.ts";
 import { APPS } from "../limits.ts";
 import type { ReleaseImage } from "./images.ts";
 import { APP_MEMBERS } from "./limits.ts";
@@ -85,6 +86,15 @@ const request = object({
   sameAs: array(string, APPS),
   /** The program whose own image is meant. */
   program: string,
+  /** The image to take in place of the one that the tag names. */
+  digest: matching("a SHA-256 digest", DIGEST),
+  /** `PullResult.fetched` of an earlier request, which saves fetching the manifests again. */
+  fetched: unchecked<ReleaseImage>(),
+  /**
+   * Whether `resolve` also downloads the layers if it has to fetch the manifests. A later `pull`
+   * would fetch those again.
+   */
+  downloadsNew: boolean,
 });
 
 const rights = [{
@@ -96,7 +106,7 @@ const rights = [{
 /** @internal The requests about the image of a deploy. Each streams {@linkcode PullProgress}. */
 export const IMAGES_SERVICE = tableService("muster.images", { from: "anyone", token: "direct" }, {
   pull: { request, reply: reply<PullResult>(), rights },
-  /** Looks the image up without downloading a layer. */
+  /** Looks the image up. It downloads no layer, except as `downloadsNew` says. */
   resolve: { request, reply: reply<PullResult>(), rights },
   /** The member's CPU architecture. */
   architecture: { request, reply: reply<string>(), rights },
@@ -117,6 +127,8 @@ export interface PullProgress {
 export interface PullResult {
   /** The image, for the `deploy` request. The release's file manifest must list its layers. */
   readonly image: ReleaseImage;
+  /** The same with its `HEALTHCHECK`, if the registry has just described it. */
+  readonly fetched?: ReleaseImage;
   /** The size of the layers that came from the registry. */
   readonly pulledBytes: number;
   /** Set if it is the live release's image, and the tag was not looked up. */

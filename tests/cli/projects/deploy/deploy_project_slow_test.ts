@@ -149,7 +149,7 @@ Deno.test(
 
       await t.step("an interrupted deploy goes on, and the same command follows it", async () => {
         assertMatch(await shop.interrupt("pull"), /nothing has changed$/);
-        assertMatch(await shop.interrupt(/Pulled/), /db, migrate, web not started/);
+        assertMatch(await shop.interrupt(/^New volumes/), /db, migrate, web not started/);
         assertMatch(
           await shop.interrupt(/^db: .* has started/),
           /db still rolling out; migrate, web not started. The master goes on with the deploy/,

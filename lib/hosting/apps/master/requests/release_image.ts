@@ -2,24 +2,10 @@
  * The master's handling of a deploy's container image: it tells the deploy what a pull needs, and
  * validates the description of the image that the client then sends for the release.
  */
-import {
-  ClusterError,
-  isJsonObject,
-  REGISTRY_LOGIN,
-  utf8Bytes,
-} from "../../../../base/core/mod.ts";
-import {
-  array,
-  boolean,
-  expect,
-  integer,
-  matching,
-  object,
-} from "../../../../base/core/shapes/mod.ts";
+import { ClusterError, REGISTRY_LOGIN, utf8Bytes } from "../../../../base/core/mod.ts";
 import type { AppSecrets } from "../../../secrets/mod.ts";
 import {
   type Application,
-  DIGEST,
   imagesOf,
   imageSourceName,
   imageSourceOf,
@@ -28,6 +14,7 @@ import {
   usedImagesOf,
 } from "../../config/mod.ts";
 import { areLayers, IMAGE_BYTES, IMAGE_LAYERS } from "../../files/mod.ts";
+import { checkImageRecord } from "../../images/mod.ts";
 import {
   type AppRequest,
   asksForImageCheck,
@@ -39,42 +26,6 @@ import {
 } from "../../protocol/mod.ts";
 import { type AppRecord, hasVolumes, releaseOf } from "../../records.ts";
 import { siblingsOf } from "../checks/mod.ts";
-
-const isCString = (value: unknown) => typeof value === "string" && !value.includes("\0");
-const cString = expect("a string without NUL", isCString);
-const argv = array(cString, IMAGE_RECORD_BYTES);
-const path = matching("a normalized absolute path", /^(\/?|(\/(?!\.\.?(\/|$))[^/\0]+)+)$/);
-
-const isCommand = (value: unknown) => [value].flat().every(isCString);
-const healthcheck = object({}, {
-  command: expect("a string or an array of strings, without NUL", isCommand),
-  shell: argv,
-  intervalMs: integer(1),
-  timeoutMs: integer(1),
-  retries: integer(1),
-  startPeriodMs: integer(1),
-});
-
-const releaseImage = object({
-  source: cString,
-  digest: matching("a SHA-256 digest", DIGEST),
-  architecture: matching("an architecture", /^\w{1,16}$/),
-  layers: expect("an array of hashes with sizes", (value) => areLayers(value) && value.length > 0),
-  config: object({
-    entrypoint: argv,
-    cmd: argv,
-    env: expect(
-      "an object of strings",
-      (value) => isJsonObject(value) && Object.entries(value).flat().every(isCString),
-    ),
-    workingDir: path,
-    user: cString,
-    stopSignal: cString,
-    ports: array(integer(1, 65_535), IMAGE_RECORD_BYTES),
-    volumes: array(path, IMAGE_RECORD_BYTES),
-    hasHealthcheck: boolean,
-  }, { healthcheck }),
-});
 
 /**
  * Throws `BAD_REQUEST` unless a request's images are well-formed, and are those that the
@@ -96,7 +47,9 @@ export function checkRequestedImages(
       '"image" must describe the image that the application names',
     );
   }
-  for (const { image, key } of used) releaseImage(image, key ? `programImages.${key}` : "image");
+  for (const { image, key } of used) {
+    checkImageRecord(image, key ? `programImages.${key}` : "image");
+  }
   for (const { image, programs } of used) {
     const asking = programs.find((name) => asksForImageCheck(application.programs[name] ?? {}));
     if (asking === undefined || !lacksCheckRecord(image.config)) continue;

@@ -1,0 +1,147 @@
+/** Counts the requests of a project's deploys that Docker Hub's quota would count. */
+import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import { Host } from "../../../hosting/apps/host.ts";
+import { succeeds } from "../../../hosting/apps/images/needs.ts";
+import { giveOwnTun, NEEDS_OWN_TUN } from "../../../hosting/apps/images/own_tun.ts";
+import { startProgram } from "../../../support/cli_harness.ts";
+import { HubRegistry } from "../../../support/hub_registry.ts";
+import {
+  busyboxLayer,
+  compress,
+  digestOf,
+  hasCommands,
+  layer,
+  type TestImage,
+} from "../../../support/images.ts";
+import { LOGIN } from "../../../support/registry.ts";
+
+const NEEDS = {
+  ignore: NEEDS_OWN_TUN.ignore || !hasCommands("nft", "skopeo") ||
+    !succeeds("docker-compose version || docker compose version"),
+};
+
+/** `store` has a volume, and shares its image with `helper`. Only `web` has the image's check. */
+const COMPOSE_FILE = `
+services:
+  helper: { image: REGISTRY/store:1, init: true }
+  store: { image: REGISTRY/store:1, init: true, volumes: [rows:/data] }
+  mailer: { image: REGISTRY/site:1, init: true, healthcheck: { disable: true } }
+  web: { image: REGISTRY/site:1, init: true }
+volumes: { rows: {} }
+x-muster:
+  helper: { minHealthyMs: 0 }
+  store: { minHealthyMs: 0 }
+  mailer: { minHealthyMs: 0 }
+  web: { minHealthyMs: 0 }
+`;
+
+const BASE = busyboxLayer();
+
+/** Turns an OCI manifest into Docker's, whose configuration alone has a `HEALTHCHECK`. */
+function inDockerFormat(manifest: string): string {
+  return manifest.replace("oci.image.manifest.v1", "docker.distribution.manifest.v2")
+    .replace("oci.image.config.v1", "docker.container.image.v1")
+    .replaceAll("oci.image.layer.v1.tar+gzip", "docker.image.rootfs.diff.tar.gzip");
+}
+
+function image(version: string): TestImage {
+  return {
+    layers: [BASE, layer([{ path: "version", contents: `${version}\n` }])],
+    config: {
+      Cmd: ["sh", "-c", "cat /version; exec sleep 600"],
+      Healthcheck: { Test: ["CMD", "true"] },
+    },
+  };
+}
+
+Deno.test(
+  "deploys spend as little of a registry's quota as Docker",
+  NEEDS,
+  (t) =>
+    Host.with(async (host) => {
+      giveOwnTun(host);
+      await host.start("--isolate");
+      await using hub = new HubRegistry();
+      hub.push("store:1", image("store 1"));
+      hub.push("site:1", image("site 1"), inDockerFormat);
+      host.write("shop/compose.yaml", COMPOSE_FILE.replaceAll("REGISTRY", hub.address));
+      let environment = {};
+      let output = "";
+
+      async function deploy(code: number, ...flags: string[]): Promise<void> {
+        const access = ["--clusterip", host.node.address, "--token", host.token];
+        const args = ["deploy", `${host.folder}/shop`, ...flags, ...access];
+        const result = await startProgram(args, { environment }).done;
+        output = result.err + result.out;
+        assertEquals(result.code, code, output);
+      }
+      const getsOf = (...flags: string[]) => hub.manifestGetsOf(() => deploy(0, ...flags));
+
+      await t.step("a used-up quota names the login that is missing, or in use", async () => {
+        hub.isExhausted = true;
+        await deploy(1);
+        assertMatch(output, /without a login: .* MUSTER_REGISTRY_LOGIN=USER:PASSWORD@127\.0\.0\.1/);
+        environment = { MUSTER_REGISTRY_LOGIN: `${LOGIN.user}:${LOGIN.password}@${hub.address}` };
+        await deploy(1).finally(() => hub.isExhausted = false);
+        assertMatch(output, /limits the rate of pulls for the login ada: try again later/);
+      });
+
+      await t.step(
+        "a dry run downloads only the configurations, for one more GET each",
+        async () => {
+          assertEquals(await getsOf("--dry-run"), 6);
+          assertEquals(hub.downloads.splice(0).length, 2);
+        },
+      );
+
+      await t.step("a first deploy gets each image's index, manifest and blobs once", async () => {
+        assertEquals(await getsOf(), 4);
+        assertEquals(hub.downloads.splice(0).length, 6);
+      });
+
+      await t.step("an unchanged deploy gets no manifest, also with --pull", async () => {
+        assertEquals(await getsOf(), 0);
+        assertEquals(await getsOf("--pull"), 0);
+      });
+
+      await t.step(
+        "without a digest from HEAD, it gets each tag that it follows once",
+        async () => {
+          hub.sendsDigest = false;
+          assertEquals(await getsOf("--pull").finally(() => hub.sendsDigest = true), 2);
+        },
+      );
+
+      await t.step("a tag that has moved costs two, unless a volume keeps its image", async () => {
+        hub.push("store:1", image("store 2"));
+        hub.push("site:1", image("site 2"));
+        assertEquals(await getsOf(), 2);
+        assert(!hub.downloads.includes(digestOf(compress(BASE, "gzip"))));
+        assertMatch(await host.muster("logs shop-mailer"), /site 2/);
+        assertNotMatch(await host.muster("logs shop-helper"), /store 2/);
+        assertEquals(await getsOf(), 0);
+        assertEquals(await getsOf("--pull"), 2);
+        assertMatch(await host.muster("logs shop-helper"), /store 2/);
+      });
+
+      await t.step("the same holds for an application without Compose", async () => {
+        const programs = { idle: { command: "sleep 600", protocol: "none", minHealthyMs: 0 } };
+        const file = { name: "tool", runtime: `${hub.address}/site:1`, programs };
+        host.write("tool/services.json", JSON.stringify(file));
+        const deployTool = () => host.muster(`deploy ${host.folder}/tool`);
+        assertEquals(await hub.manifestGetsOf(deployTool), 2);
+        assertEquals(await hub.manifestGetsOf(deployTool), 0);
+      });
+
+      await t.step("a foreign layer behind an index is refused, and not downloaded", async () => {
+        let requests = 0;
+        const loopback = { hostname: "127.0.0.1", port: 0, onListen() {} };
+        await using other = Deno.serve(loopback, () => new Response(`${requests++}`));
+        const urls = `"urls":["http://127.0.0.1:${other.addr.port}/"]`;
+        hub.push("site:1", image("site 3"), (json) => json.replaceAll('+gzip"', `$&,${urls}`));
+        await deploy(1);
+        assertMatch(output, /it has a foreign layer/);
+        assertEquals(requests, 0);
+      });
+    }),
+);
