@@ -149,7 +149,8 @@ export class ProjectImages implements AsyncDisposable {
         await this.#choose(use, (isHeldBack ? kept : current).get(name));
         const chosen = this.#chosenFor(use);
         const isKept = chosen.isKept || isHeldBack;
-        (isKept ? kept : current).set(name, chosen.found);
+        if (!isKept) current.set(name, chosen.found);
+        else if (!kept.has(name)) kept.set(name, chosen.found);
         for (const service of use.services) this.#byService.set(service, { ...chosen, isKept });
       }
     }, ({ name }) => previous.get(name) ?? []);

@@ -14,7 +14,6 @@ import {
   tableService,
   unchecked,
 } from "../../../base/core/shapes/mod.ts";
-import { DIGEST } from "../config/mod.ts";
 import { APPS } from "../limits.ts";
 import type { ReleaseImage } from "./images.ts";
 import { APP_MEMBERS } from "./limits.ts";
@@ -87,7 +86,7 @@ const request = object({
   /** The program whose own image is meant. */
   program: string,
   /** The image to take in place of the one that the tag names. */
-  digest: matching("a SHA-256 digest", DIGEST),
+  digest: matching("a SHA-256 digest", /^sha256:[0-9a-f]{64}$/),
   /** `PullResult.fetched` of an earlier request, which saves fetching the manifests again. */
   fetched: unchecked<ReleaseImage>(),
   /**

@@ -18,6 +18,7 @@ import { secondsUntil } from "../../../support/polling.ts";
 import { LOGIN, Registry } from "../../../support/registry.ts";
 import { NEEDS_USER_POOL, NOBODY, UserPool } from "../../../support/user_pool.ts";
 import { run, type RunningProgram, startProgram } from "../../../support/cli_harness.ts";
+import { testPullQuota } from "./pull_quota.ts";
 
 const NEEDS_PARSER = { ignore: !succeeds("docker-compose version || docker compose version") };
 const NEEDS = {
@@ -277,6 +278,7 @@ Deno.test(
     Host.with(async (host) => {
       giveOwnTun(host);
       await host.start("--isolate");
+      await t.step("deploys spare a registry's quota", (t) => testPullQuota(t, host));
       await using registry = await Registry.start({ hasLogin: true });
       registry.push("tools:1", { layers: [busyboxLayer()] });
       const shop = new Shop(host, registry);
