@@ -139,18 +139,16 @@ export class CertificateStore {
     return { settings: account.settings, accountKey, certificates };
   }
 
-  /** Stores another cluster's account and certificates, unless a CA is set up here. */
-  async import({ settings, accountKey, certificates }: ExportedCertificates): Promise<void> {
-    if ((await this.#table.read()).account !== undefined) return;
-    if (certificates.length > this.capacity()) {
-      throw new ClusterError(
-        "NO_SPACE",
-        `The backup has ${certificates.length} certificates, and this cluster can have ` +
-          `${this.capacity()}. Restore it on members of this release, without the etcd backend`,
-      );
-    }
+  /**
+   * Stores another cluster's account and certificates, unless a CA is set up here.
+   *
+   * @returns how many certificates exceed the capacity, and so are left out.
+   */
+  async import({ settings, accountKey, certificates }: ExportedCertificates): Promise<number> {
+    if ((await this.#table.read()).account !== undefined) return 0;
     const key = await this.#newKey();
-    const rows = certificates.map(({ host, key: own, ...fields }): HostRow => ({
+    const capacity = this.capacity();
+    const rows = certificates.slice(0, capacity).map(({ host, key: own, ...fields }): HostRow => ({
       host,
       attempts: 0,
       certificate: { ...fields, sealed: this.#keys.encrypt(key, own, host) },
@@ -163,6 +161,7 @@ export class CertificateStore {
       const change = { put, ...rows.length === 0 && { account } };
       await this.change((table) => table.account === undefined ? change : undefined);
     } while (rows.length > 0);
+    return Math.max(0, certificates.length - capacity);
   }
 
   /** Re-encrypts after a rotation of the cluster's CA. After a theft, all keys are replaced. */

@@ -322,11 +322,10 @@ Deno.test("a full table of certificates is restored, re-encrypted and moved to a
     notAfter: 90 * DAY,
     issuedAt: 1,
   }));
-  const restore = () => world.store.import({ settings: SETTINGS, certificates });
-  await assertRejects(restore, ClusterError, "1000 certificates, and this cluster can have 100");
-  assertEquals([world.table.rows.size, world.table.account], [0, undefined]);
+  const omitted = await new World().store.import({ settings: SETTINGS, certificates });
+  assertEquals(omitted, 900);
   world.capacity = CERTIFIED_NAMES;
-  await restore();
+  assertEquals(await world.store.import({ settings: SETTINGS, certificates }), 0);
   const failing = { ...world.table.rows.values().next().value!, attempts: 3, error: "refused" };
   await world.store.change(() => ({ put: [failing] }));
 

@@ -118,7 +118,13 @@ export class Recovery {
       throw new Error("muster resume --force has given up the recovery");
     }
     await dependencies.secrets.writer.import(secrets);
-    if (certificates !== null) await dependencies.certificates.store.import(certificates);
+    // The number of certificates that fit depends on the cluster's version.
+    await dependencies.version.read();
+    const omitted = certificates ? await dependencies.certificates.store.import(certificates) : 0;
+    if (omitted > 0) {
+      const message = `This cluster has no room for ${omitted} of the backup's certificates`;
+      dependencies.node.events.emit({ event: "warning", code: "FAILED", message });
+    }
     const lineage = [...ancestors, recovery.from];
     const fields = {
       ...NO_RUNS,
