@@ -16,22 +16,22 @@ const IDLE_SHARE = 0.2;
 export interface PoolOptions {
   /** This many run on a busy machine. */
   readonly jobs: number;
-  /** Up to this many run while the machine has time to spare. */
+  /** Up to this many run while the machine is partly idle. */
   readonly mostJobs?: number;
-  /** Watches the machine for a while, and says whether it had time to spare. */
-  readonly hasSpareTime?: () => Promise<boolean>;
+  /** Watches the machine for a while, and says whether it was partly idle. */
+  readonly isIdle?: () => Promise<boolean>;
 }
 
 /** Calls `run` for the items in their order, and resolves when all calls have ended. */
 export async function runInPool<Item>(
   items: Iterable<Item>,
-  { jobs, mostJobs = jobs, hasSpareTime = areCoresIdle }: PoolOptions,
+  { jobs, mostJobs = jobs, isIdle = areCoresIdle }: PoolOptions,
   run: (item: Item) => Promise<void>,
 ): Promise<void> {
   const running = new Set<Promise<unknown>>();
   for (const item of items) {
     while (running.size >= jobs) {
-      const samples = running.size < mostJobs ? [hasSpareTime()] : [];
+      const samples = running.size < mostJobs ? [isIdle()] : [];
       if (await Promise.race([...running, ...samples]) === true) break;
     }
     const job = run(item).then(() => void running.delete(job));

@@ -2,13 +2,13 @@ import { assertEquals } from "@std/assert";
 import { setImmediate } from "node:timers/promises";
 import { runInPool } from "../../scripts/dev/test_pool.ts";
 
-Deno.test("further batches start only while the machine has time to spare", async () => {
+Deno.test("further batches start only while the machine is partly idle", async () => {
   const ends: (() => void)[] = [];
   let sample = Promise.withResolvers<boolean>();
-  const hasSpareTime = () => (sample = Promise.withResolvers()).promise;
+  const isIdle = () => (sample = Promise.withResolvers()).promise;
   const done = runInPool(
     "abcde",
-    { jobs: 2, mostJobs: 3, hasSpareTime },
+    { jobs: 2, mostJobs: 3, isIdle },
     () => new Promise((resolve) => ends.push(resolve)),
   );
   const startedAfter = async (event: () => void) => {
