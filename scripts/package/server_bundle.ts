@@ -28,7 +28,10 @@ muster_path=\${muster_path%/bin/*}
 # Deno needs a name for its cache directory, but runs without the directory.
 [ -n "$HOME$XDG_CACHE_HOME$DENO_DIR" ] || export DENO_DIR=/dev/null/deno
 export DENO_NO_UPDATE_CHECK=1
-exec "$muster_path/libexec/deno" run ${FLAGS.run.join(" ")} \\
+# This script exists where the node needs its AppArmor profile, and belongs to the node's group.
+muster_profile=/usr/local/libexec/muster-apparmor
+[ -G $muster_profile ] && [ -x $muster_profile ] || muster_profile=
+exec $muster_profile "$muster_path/libexec/deno" run ${FLAGS.run.join(" ")} \\
   ${FLAGS.permissions.join(" ")} \\
   "${FLAGS.heap}\${DENO_V8_FLAGS:+,$DENO_V8_FLAGS}" \\
   "$muster_path/lib/main.js" "$@"

@@ -81,6 +81,13 @@ export class Ssh implements AsyncDisposable {
     await this.#connection(destination);
   }
 
+  /** The host name that `ssh` connects to, unless it goes through a jump host or a proxy. */
+  async directHostname(destination: string): Promise<string | undefined> {
+    const { stdout: settings } = await this.#output(["-G", "--", checkDestination(destination)]);
+    if (/^proxy(jump|command) /m.test(settings)) return undefined;
+    return /^hostname (\S+)/m.exec(settings)?.[1];
+  }
+
   /** Whether a connection is open or opening, as far as is known. */
   isConnected(destination: string): boolean {
     return this.#connections.has(destination);

@@ -434,7 +434,7 @@ export class Apps implements Part {
     const processes = await this.#below.workers.processes();
     await processes.enableImages?.("runtime");
     await processes.enableImages?.("image");
-    if (this.#accepting.hasUserPool) await processes.enableImages?.("users");
+    await processes.enableImages?.(this.#accepting.hasUserPool ? "compose" : "names");
     return true;
   }
 

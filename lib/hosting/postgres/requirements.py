@@ -25,7 +25,7 @@ def problem() -> str | None:
         return f"Packages are missing: run muster machine upgrade --install {','.join(missing)}"
     version = importlib.import_module("patroni.version").__version__
     if [int(part) for part in re.findall(r"\d+", version)] < OLDEST_PATRONI:
-        return f"Patroni {version} can lose commits: install 4.0.7 or later, as Debian 13 has"
+        return f"Patroni {version} can lose commits: install 4.0.7+ from apt.postgresql.org"
     if int(majors[-1]) < OLDEST_POSTGRES:
         return f"PostgreSQL {majors[-1]} is too old: install {OLDEST_POSTGRES} or later"
     if os.geteuid() == 0:

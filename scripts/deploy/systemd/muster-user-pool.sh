@@ -104,7 +104,9 @@ write_map() {
 # The user who creates a namespace owns it, so the node can enter this one without a privilege.
 # shellcheck disable=SC3013 # Dash and Bash both have -ef.
 pin() {
-  setpriv --reuid "$uid" --regid "$gid" --clear-groups unshare --user sleep 30 9<&- &
+  profile=/usr/local/libexec/muster-apparmor
+  [ -x $profile ] || profile=
+  setpriv --reuid "$uid" --regid "$gid" --clear-groups $profile unshare --user sleep 30 9<&- &
   holder=$!
   trap 'kill $holder 2>/dev/null || true' EXIT
   while [ /proc/$holder/ns/user -ef /proc/$$/ns/user ] && [ -e /proc/$holder/exe ]; do

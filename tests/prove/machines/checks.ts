@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertMatch } from "@std/assert";
 import type { Lab } from "./lab.ts";
 import { clusterOf, unchanged } from "./observe.ts";
 import { packageFor } from "./packages.ts";
@@ -66,7 +66,13 @@ export async function proveChecks(lab: Lab): Promise<void> {
   await refused("init ada --tag 'a=$(touch /tmp/ran)'", /tag/);
   for (const machine of [ada, grace, laptop.machine]) await machine.run("test ! -e /tmp/ran");
 
-  await laptop.run(`muster machine init alan --name other ${flag}; muster kv put color blue`);
+  lab.network.block(alan.address, 443);
+  await alan.run("systemd-run -u other systemd-socket-activate -a -l 80 true");
+  const warned = await laptop.run(`muster machine init alan --name other ${flag} 2>&1`);
+  assertMatch(warned, /warning: alan: port 80 is in use/);
+  assertMatch(warned, /warning: alan: this computer cannot reach TCP port 443 of alan.*firewall/);
+  lab.passed("a web port that is blocked or in use causes a warning");
+  await laptop.run("muster kv put color blue");
   await clusterOf(laptop, [alan]);
   await refused("init ada alan", /alan: .*another cluster/);
   await laptop.refused(`muster machine init ada grace --install helo ${flag}`, /helo/);

@@ -419,8 +419,8 @@ export interface MachineUsage {
   readonly trees: UsageOfGroups;
 }
 
-/** A field of an application that not every host can support. */
-export type ImageFeature = "image" | "runtime" | "names" | "users";
+/** A field of an application that not every host can support. `compose` is the last two at once. */
+export type ImageFeature = "image" | "runtime" | "names" | "users" | "compose";
 
 /** Starts and monitors local programs. */
 export interface Processes {

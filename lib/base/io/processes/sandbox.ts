@@ -34,7 +34,8 @@ const FIXES: readonly (readonly [RegExp, string])[] = [
   [
     /namespace|[ug]id map|slave|pivot_root/i,
     "User namespaces are forbidden: allow them with the sysctls user.max_user_namespaces and " +
-    "kernel.unprivileged_userns_clone, on Ubuntu with an AppArmor profile for bwrap, or in " +
+    "kernel.unprivileged_userns_clone, on Ubuntu with Muster's AppArmor profile (see " +
+    "docs/reference/deployment.md#apparmor), or in " +
     "Docker with --security-opt seccomp=unconfined --security-opt apparmor=unconfined",
   ],
 ];

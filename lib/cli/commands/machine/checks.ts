@@ -5,15 +5,6 @@ import { parse } from "../../../base/std/semver/parse.ts";
 import type { Host } from "./host.ts";
 import { BUILD_MEBIBYTES, MACHINE_CLOCK_SKEW_MS } from "./limits.ts";
 
-const NAMESPACE_FIXES: Readonly<Record<Host["namespaces"], string | false>> = {
-  allowed: false,
-  forbidden: "user namespaces are forbidden, and isolation needs them: set the sysctl " +
-    "user.max_user_namespaces to 15000 and, if it exists, kernel.unprivileged_userns_clone to 1",
-  apparmor: "AppArmor forbids the user namespaces that isolation needs: run apt install " +
-    "bubblewrap apparmor-profiles, copy /usr/share/apparmor/extra-profiles/bwrap-userns-restrict " +
-    "to /etc/apparmor.d, and run systemctl reload apparmor",
-};
-
 /** An error whose details are printed below its message, one on each line. */
 export function failure(message: string, lines: readonly string[] = []): ClusterError {
   return new ClusterError("FAILED", message, { details: { log: [...lines] } });
@@ -56,7 +47,10 @@ export function entryProblems(hosts: readonly Host[], cluster: string): string[]
     return platformProblems(host).concat(about(
       host,
       twin !== host && `it is the same machine as ${twin.destination}: name it once`,
-      host.id !== "" && host.cluster === "" && NAMESPACE_FIXES[host.namespaces],
+      host.id !== "" && host.cluster === "" && host.namespaces === "forbidden" &&
+        "user namespaces are forbidden, and isolation needs them: set the sysctl " +
+          "user.max_user_namespaces to 15000 and, if it exists, " +
+          "kernel.unprivileged_userns_clone to 1",
       Math.abs(skewMs) > MACHINE_CLOCK_SKEW_MS &&
         `its clock is ${formatAge(Math.abs(skewMs))} ${skewMs > 0 ? "ahead of" : "behind"} this ` +
           "computer's: run timedatectl set-ntp true on the one that is wrong",

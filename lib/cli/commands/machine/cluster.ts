@@ -144,10 +144,8 @@ export class Cluster {
     }
   }
 
-  /**
-   * Checks that a member can run container images. Images are optional, so a failure only warns.
-   */
-  async tryImages({ destination }: Host, address: string): Promise<void> {
+  /** Has a member start a tiny image. Images are optional, so it returns a failure as a warning. */
+  async tryImages({ destination }: Host, address: string): Promise<string[]> {
     try {
       await using client = await this.#connect([address]);
       const node = client.node.id;
@@ -157,10 +155,11 @@ export class Cluster {
         node,
         timeoutMs: MACHINE_REQUEST_MS,
       });
+      return [];
     } catch (thrown) {
       const { message, retryable } = ClusterError.from(thrown);
       const scope = retryable ? "images were not tried" : "the check for container images failed";
-      this.session.warn(`${destination}: ${scope}: ${message}`);
+      return [`${destination}: ${scope}: ${message}`];
     }
   }
 

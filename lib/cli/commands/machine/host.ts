@@ -28,8 +28,10 @@ export interface Host {
   readonly hasSystemd: boolean;
   readonly hasApt: boolean;
   readonly missingTools: readonly string[];
-  /** Whether users may create user namespaces, or that AppArmor is what forbids it. */
+  /** Whether users may create user namespaces, or that AppArmor restricts them. */
   readonly namespaces: "allowed" | "forbidden" | "apparmor";
+  /** The firewall that runs on it, if that is `ufw` or `firewalld`. */
+  readonly firewall: string;
   /** How far its clock is at least ahead of ours; negative if it is behind. */
   readonly skewMs: Millis;
   readonly freeMebibytes: number;
@@ -89,7 +91,8 @@ export function readHost(destination: string, report: Report, from: Millis, to: 
     hasSystemd: has("systemd"),
     hasApt: has("apt"),
     missingTools: report("lacks"),
-    namespaces: has("isolates") ? "allowed" : has("apparmor") ? "apparmor" : "forbidden",
+    namespaces: has("apparmor") ? "apparmor" : has("isolates") ? "allowed" : "forbidden",
+    firewall: text("firewall"),
     skewMs: time - Math.min(Math.max(time, from), to),
     freeMebibytes: has("free") ? Math.floor(Number(text("free")) / 1024) : Infinity,
     addresses: report("address").map((line) => line.split(" "))

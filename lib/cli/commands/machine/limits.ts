@@ -32,6 +32,8 @@ export const MACHINE_DRAINED_MS = 10_000;
 export const MACHINE_STANDBY_AGE_MS = 120_000;
 /** Seconds that the listeners of a port check last, in case the command is interrupted. */
 export const PROBE_SECONDS = 120;
+/** Milliseconds for this computer to reach a host's port: enough for three TCP attempts. */
+export const PROBE_CONNECT_MS = 4_000;
 /** Milliseconds that a host's clock may be from ours: members warn from one minute. */
 export const MACHINE_CLOCK_SKEW_MS = 60_000;
 /** Free space for a build: the package, its files, and a copy of a compiled binary. */

@@ -24,10 +24,11 @@
  * | running a step, and progress                  | `session.ts`, `step_protocol.ts`    |
  * | what is known of a host                       | `host.ts`                           |
  * | the checks before any change                  | `checks.ts`, `ports.ts`             |
+ * | whether apt's Patroni is safe                 | `patroni.ts`                        |
  * | hosts that are too far behind to upgrade      | `outdated.ts`                       |
  * | live passwords that are a variable's name     | `passwords.ts`                      |
  * | the first node, names, addresses and settings | `plan.ts`, `addresses.ts`           |
- * | builds, system packages and the user pool     | `software.ts`                       |
+ * | builds, packages, AppArmor and the user pool  | `software.ts`                       |
  * | requests to the cluster                       | `cluster.ts`                        |
  * | the progress of a new host's images           | `arrivals.ts`                       |
  * | credentials                                   | `logins.ts`, `admin_tokens.ts`      |

@@ -1,9 +1,12 @@
 import { type Address, defaultProxyPort } from "../../../base/core/mod.ts";
 import { about } from "./checks.ts";
-import { flagOf, localAddress } from "./host.ts";
-import { PROBE_SECONDS } from "./limits.ts";
+import { flagOf, type Host, localAddress } from "./host.ts";
+import { PROBE_CONNECT_MS, PROBE_SECONDS } from "./limits.ts";
 import type { Machine } from "./plan.ts";
 import { inParallel, type Session } from "./session.ts";
+
+/** The ports of HTTP, which certificates need too, and HTTPS. */
+const WEB_PORTS = [80, 443];
 
 /**
  * Connects each new machine with every other, in both directions. Ports that are not open yet get
@@ -61,10 +64,55 @@ async function blockedFrom(
     return about(
       to.host,
       ports.length > 0 &&
-        `${from.name} cannot reach TCP port ${ports.join(" or ")} of ${to.address.host}: allow ` +
-          `${from.address.host} in the firewall, or choose another network with --address`,
+        `${from.name} cannot reach TCP port ${ports.join(" or ")} of ${to.address.host}: ` +
+          `${firewallFix(to.host, ports, from.address.host)}, or choose another network with ` +
+          "--address",
     );
   });
+}
+
+/**
+ * Connects from this computer to the web ports of each new host, and so through the provider's
+ * firewall too. A cluster need not serve a site, so a problem only warns.
+ */
+export async function warnOfWebPorts(session: Session, hosts: readonly Host[]): Promise<void> {
+  await inParallel(hosts.filter(({ cluster }) => cluster === ""), async (host) => {
+    const hostname = await session.ssh.directHostname(host.destination);
+    if (hostname === undefined) return;
+    const report = await session.step(host, "listen", [PROBE_SECONDS, "0.0.0.0", ...WEB_PORTS]);
+    const reached = await Promise.all(WEB_PORTS.map((port) => accepts(hostname, port)));
+    await session.step(host, "unlisten");
+    const blocked = WEB_PORTS.filter((_, at) => !reached[at]);
+    const warnings = about(
+      host,
+      ...report("busy").map((port) =>
+        `port ${port} is in use: to serve a site, stop what ss -ltnp shows there`
+      ),
+      blocked.length > 0 &&
+        `this computer cannot reach TCP port ${blocked.join(" or ")} of ${hostname}: to serve a ` +
+          `site, ${firewallFix(host, blocked)}`,
+    );
+    for (const warning of warnings) session.warn(warning);
+  });
+}
+
+/** How to open a host's ports to the address `source`, or else to everybody. */
+export function firewallFix({ firewall }: Host, ports: readonly number[], source?: string): string {
+  if (firewall === "ufw") {
+    const rule = `proto tcp from ${source ?? "any"} to any port ${ports.join(",")}`;
+    return `run ufw allow ${rule} there and check the provider's firewall`;
+  }
+  return `allow ${source ?? "everybody"} in ${firewall || "its firewall"} and the provider's`;
+}
+
+async function accepts(hostname: string, port: number): Promise<boolean> {
+  try {
+    const signal = AbortSignal.timeout(PROBE_CONNECT_MS);
+    (await Deno.connect({ hostname, port, signal })).close();
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 function isNew({ host }: Machine): boolean {

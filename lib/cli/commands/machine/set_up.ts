@@ -8,8 +8,9 @@ import { type Cluster, votes } from "./cluster.ts";
 import type { Host } from "./host.ts";
 import { saveInventory, takeInventory, warnOfMissing } from "./inventory.ts";
 import { currentLogin, openHosts, openLogin, saveLogin } from "./logins.ts";
+import { refuseOldPatroni } from "./patroni.ts";
 import { type Machine, machineOf, planInit, planMachines, settingsOf } from "./plan.ts";
-import { portProblems } from "./ports.ts";
+import { portProblems, warnOfWebPorts } from "./ports.ts";
 import { Recovery } from "./recovery.ts";
 import { mountDropIn } from "./recovery_plan.ts";
 import { inParallel, type Session } from "./session.ts";
@@ -20,7 +21,7 @@ import {
   packageList,
   planSoftware,
   serversOnAll,
-  setUpUserPool,
+  setUpNamespaces,
   type Software,
 } from "./software.ts";
 
@@ -39,6 +40,7 @@ export async function init(session: Session): Promise<void> {
   );
   recovery?.check(machines);
   refuse(await portProblems(session, machines));
+  await warnOfWebPorts(session, hosts);
   const stored = hosts.filter((host) => host.founder === mark).flatMap((host) => host.packages);
   let software = await planSoftware(session, hosts, withBubblewrap(packageList(session, stored)));
   const { tags, packages: inherited = [], servers = [] } =
@@ -113,9 +115,11 @@ export async function add(session: Session): Promise<void> {
   const members = inventory.hosts.filter((host) => !hosts.includes(host))
     .map((host) => machineOf(host, cluster.members.find(({ id }) => id === host.node)));
   refuse(await portProblems(session, [...members, ...machines]));
+  await warnOfWebPorts(session, hosts);
   const packages = packageList(session, inventory.packages);
   const software = await planSoftware(session, hosts, withBubblewrap(packages));
   const others = members.map(({ host }) => host);
+  if (packageList(session).includes("patroni")) await refuseOldPatroni(session, others);
   const versions = await cluster.versions();
   refuse(software.flatMap(({ muster }) => versionProblems(muster.version, versions)));
 
@@ -161,8 +165,8 @@ async function prepare(
     await installSoftware(session, each, host.cluster === "");
     await session.step(host, "worker_ports", [host.cluster === "" ? muster.build : host.build]);
     if (host.cluster !== "") {
-      const needsRestart = await setUpUserPool(session, host, host.build);
-      if (needsRestart) session.say("it uses the user pool after muster machine upgrade", host);
+      const needsRestart = await setUpNamespaces(session, host, host.build);
+      if (needsRestart) session.say("muster machine upgrade completes its set-up for images", host);
       return session.say(
         "already set up; its tags and address stay as in /etc/muster/muster.env",
         host,
@@ -171,7 +175,7 @@ async function prepare(
     const own = tags?.get(machine.name) ?? session.args.rawTexts("tag");
     const settings = settingsOf(machine, seedsOf(machine), own);
     await session.step(host, "configure", [muster.build, mark, settings]);
-    await setUpUserPool(session, host, muster.build);
+    await setUpNamespaces(session, host, muster.build);
   });
 }
 
@@ -224,8 +228,7 @@ async function finish(
     const member = { name, address: formatAddress(address) };
     if (isHeld) await cluster.awaitQuorum(member, mayFail);
     const warnings = isHeld ? [] : await cluster.awaitHealth(member, { mayFail });
-    await cluster.tryImages(host, member.address);
-    session.sayHealthy(host, warnings);
+    session.sayHealthy(host, [...warnings, ...await cluster.tryImages(host, member.address)]);
   });
   await cluster.refresh();
   await saveLogin(cluster);

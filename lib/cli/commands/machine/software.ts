@@ -4,6 +4,7 @@ import { UsageError } from "../../exit_code.ts";
 import { about, refuse } from "./checks.ts";
 import type { Host } from "./host.ts";
 import { SYSTEM_PACKAGES } from "./limits.ts";
+import { refuseOldPatroni } from "./patroni.ts";
 import { inParallel, type Session } from "./session.ts";
 
 /** The system packages that only some features need, and which features those are. */
@@ -22,6 +23,13 @@ const OPTIONAL_TOOLS: Readonly<Record<string, string>> = {
 const KERNEL_LIMITS: Readonly<Record<string, string>> = {
   pipes: "with several images, large transfers may be slower",
   inotify: "the standby of a volume with many directories or changes may fail",
+};
+
+/** The steps that give the node its user namespaces, in order, and what happens without each. */
+const NAMESPACE_STEPS: Readonly<Record<string, string>> = {
+  apparmor: "Without the profile, AppArmor keeps the node from running images",
+  user_pool: "Without the user pool, the host runs everything except applications with " +
+    '"users": "image"',
 };
 
 /** What a host is to get. */
@@ -64,7 +72,7 @@ export async function planSoftware(
   return software;
 }
 
-/** The packages that each host lacks. Throws if one of them has no way to install them. */
+/** The packages that each host lacks. Throws if one of them cannot install them. */
 export async function missingPackages(
   session: Session,
   hosts: readonly Host[],
@@ -80,6 +88,10 @@ export async function missingPackages(
       missing.length > 0 && !host.hasApt && `it has no apt: install ${missing.join(", ")} yourself`,
     )
   ));
+  // A Patroni that an earlier command has installed must not block an upgrade of Muster.
+  const isNamed = packages.includes("patroni") && session.args.texts("install").includes("patroni");
+  const getPatroni = lacks.filter(([, missing]) => isNamed || missing.includes("patroni"));
+  await refuseOldPatroni(session, getPatroni.map(([host]) => host));
   return new Map(lacks);
 }
 
@@ -171,23 +183,28 @@ export async function uploadBuild(session: Session, software: Software): Promise
 }
 
 /**
- * Gives a configured host the user pool of `build`. A host works without one, so a failure only
- * warns.
+ * Gives a configured host the user pool of `build`, and its AppArmor profile if the host needs one.
+ * A node may work without them, so a failure only warns.
  *
- * @returns whether the running node needs a restart to use the pool.
+ * @returns whether the running node needs a restart to use them.
  */
-export async function setUpUserPool(session: Session, host: Host, build: string): Promise<boolean> {
-  try {
-    const report = await session.step(host, "user_pool", [build]);
-    return report("restart").length > 0;
-  } catch (error) {
-    if (!(error instanceof ClusterError) || error.code !== "FAILED") throw error;
-    session.warn(
-      `${error.message}. Without the user pool, the host runs everything except applications ` +
-        'with "users": "image". After a fix, run muster machine upgrade',
-    );
-    return false;
+export async function setUpNamespaces(
+  session: Session,
+  host: Host,
+  build: string,
+): Promise<boolean> {
+  let needsRestart = false;
+  for (const [step, consequence] of Object.entries(NAMESPACE_STEPS)) {
+    if (step === "apparmor" && host.namespaces !== "apparmor") continue;
+    try {
+      const report = await session.step(host, step, [build]);
+      needsRestart ||= report("restart").length > 0;
+    } catch (error) {
+      if (!(error instanceof ClusterError) || error.code !== "FAILED") throw error;
+      session.warn(`${error.message}. ${consequence}. After a fix, run muster machine upgrade`);
+    }
   }
+  return needsRestart;
 }
 
 /** A node runs without these, so a distribution that lacks them only causes a warning. */

@@ -23,7 +23,7 @@ import {
   installSoftware,
   packageList,
   planSoftware,
-  setUpUserPool,
+  setUpNamespaces,
   type Software,
 } from "./software.ts";
 import { awaitStandbys } from "./standbys.ts";
@@ -56,7 +56,7 @@ export async function upgrade(session: Session): Promise<void> {
     const { host, muster: { build } } = next;
     await installSoftware(session, next);
     await session.step(host, "worker_ports", [build]);
-    const needsRestart = await setUpUserPool(session, host, build);
+    const needsRestart = await setUpNamespaces(session, host, build);
     if (hasBuild(host, build) && !needsRestart) {
       session.say(`has ${build}`, host);
       continue;
@@ -70,7 +70,10 @@ export async function upgrade(session: Session): Promise<void> {
   if (!session.args.isOn("force")) {
     await inParallel(hosts, (host) => awaitRedundancy(cluster, host));
   }
-  await inParallel(hosts, (host) => cluster.tryImages(host, memberOf(cluster, host).address));
+  await inParallel(hosts, async (host) => {
+    const warnings = await cluster.tryImages(host, memberOf(cluster, host).address);
+    for (const warning of warnings) session.warn(warning);
+  });
   await grantMissingTokens(cluster, inventory);
   await revokeOrphanedTokens(cluster);
   session.say(`${hosts.length} of ${cluster.members.length} members are upgraded`);

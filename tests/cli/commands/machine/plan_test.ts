@@ -14,7 +14,9 @@ import {
   localAddress,
   readHost,
 } from "../../../../lib/cli/commands/machine/host.ts";
+import { patroniProblem } from "../../../../lib/cli/commands/machine/patroni.ts";
 import { planInit, planMachines } from "../../../../lib/cli/commands/machine/plan.ts";
+import { firewallFix } from "../../../../lib/cli/commands/machine/ports.ts";
 import { copyWarnings, volumeProblems } from "../../../../lib/cli/commands/machine/remove.ts";
 import { readReport } from "../../../../lib/cli/commands/machine/step_protocol.ts";
 import { ClusterError } from "../../../../lib/base/core/mod.ts";
@@ -48,7 +50,6 @@ Deno.test("each failed check names its host and its fix", () => {
     [{ lacks: ["tar", "gzip"] }, /install tar, gzip/],
     [{ free: " 2048" }, /2 MiB free/],
     [{ isolates: [] }, /user.max_user_namespaces/],
-    [{ isolates: [], apparmor: "" }, /bwrap-userns-restrict/],
     [{ time: "1200" }, /ahead of.*timedatectl/],
     [{ time: "800" }, /behind.*timedatectl/],
     [{ occupied: "" }, /not empty: move/],
@@ -62,6 +63,34 @@ Deno.test("each failed check names its host and its fix", () => {
     const text = refusal(() => planInit([host(1), host(2, facts)], [], "run"));
     assertMatch(text, /^root@h2: /);
     assertMatch(text, expected);
+  }
+});
+
+Deno.test("a host whose AppArmor restricts user namespaces is not refused", () => {
+  const ubuntu = host(1, { isolates: [], apparmor: "" });
+  assertEquals(planInit([ubuntu], [], "run").founder?.host.namespaces, "apparmor");
+});
+
+Deno.test("the fix for a blocked port names the host's firewall", () => {
+  const ufw = host(1, { firewall: "ufw" });
+  assertMatch(firewallFix(ufw, [80, 443]), /ufw allow proto tcp from any to any port 80,443 /);
+  assertMatch(firewallFix(ufw, [9001], "10.7.0.2"), /ufw allow proto tcp from 10.7.0.2 to any /);
+  assertMatch(firewallFix(host(1, { firewall: "firewalld" }), [80]), /everybody in firewalld/);
+  assertMatch(firewallFix(host(1), [8001], "10.7.0.2"), /allow 10.7.0.2 in its firewall/);
+});
+
+Deno.test("an old Patroni is refused with the repository that has a safe one", () => {
+  const cases = [
+    { installed: "(none)", candidate: "3.2.2-2", fix: /3\.2\.2 can.*apt\.postgresql\.org\.sh$/ },
+    { installed: "3.0.2-1", candidate: "3.0.2-1", fix: /org\.sh, then run apt install patroni$/ },
+    { installed: "4.0.6-1", candidate: "4.1.0-1.pgdg24.04+1", fix: /later: run apt install/ },
+    { installed: "(none)", candidate: "4.0.7-3~deb13u1", fix: /^false$/ },
+    { installed: "1:4.0.10-1", candidate: "3.2.2-2", fix: /^false$/ },
+    { installed: "(none)", candidate: "(none)", fix: /^false$/ },
+  ];
+  for (const { installed, candidate, fix } of cases) {
+    const policy = ["patroni:", `  Installed: ${installed}`, `  Candidate: ${candidate}`];
+    assertMatch(String(patroniProblem(policy)), fix);
   }
 });
 

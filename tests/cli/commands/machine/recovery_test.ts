@@ -76,6 +76,7 @@ async function attempt(
   const session = new Session(parseFlags([...fixed, ...words], flags), context);
   const installed = new Set<unknown>(["bubblewrap"]);
   session.ssh.connect = () => Promise.resolve();
+  session.ssh.directHostname = () => Promise.resolve(undefined);
   session.ssh.run = (_, command, options) => host.execute(command, options?.input as Uint8Array);
   const real = session.step.bind(session);
   session.step = async (to, step, args = [], payload) => {
@@ -115,6 +116,13 @@ test("init --from restores the run that it has shown, and only once", async (hos
   assertMatch(dropIn, /^ReadWritePaths="-\/mnt\/100%% safe"$/m);
   assertMatch(host.read("/run/setpriv"), /--reuid=muster .* restore .*--data/);
   assertNotMatch(host.read("/run/setpriv") + host.read("/etc/muster/restored"), /sesame/);
+});
+
+test("init refuses an old Patroni before it changes the host", async (host) => {
+  host.write("/usr/local/sbin/apt-cache", "#!/bin/sh\necho '  Candidate: 3.2.2-2'");
+  const output = await attempt(host, ["--install=patroni"]);
+  assertMatch(output, /Nothing was changed.*ada: its Patroni 3.2.2 .*apt.postgresql.org/s);
+  assertNotMatch(output, /installing|uploading/);
 });
 
 test("only a restore needs restic, and it refuses a host with another cluster", async (host) => {

@@ -57,12 +57,9 @@ const FIXES: readonly { readonly pattern: RegExp; readonly fix: string }[] = [
     fix: "The kernel needs the modules nft_chain_nat, nft_nat, nft_ct and nft_reject_ipv4",
   },
   {
-    pattern: /^unshare:/,
-    fix: "On Ubuntu, set the sysctl kernel.apparmor_restrict_unprivileged_userns=0",
-  },
-  {
-    pattern: /^setpriv:/,
-    fix: "On Ubuntu, disable the AppArmor profile bwrap-userns-restrict",
+    pattern: /^(unshare|setpriv):/,
+    fix: "With AppArmor, as on Ubuntu, the node needs its own profile: run muster machine " +
+      "upgrade, or see docs/reference/deployment.md#apparmor",
   },
   {
     pattern: /^mount:/,
@@ -106,7 +103,8 @@ export class ImageSandbox {
   enable(field: ImageFeature): Promise<void> {
     const trial = this.#trials.get(field) ?? this.#runTrial(field).catch((cause) => {
       this.#trials.delete(field);
-      const message = `This host cannot run applications with "${field}": ${cause.message}`;
+      const what = field === "compose" ? "Compose files" : `applications with "${field}"`;
+      const message = `This host cannot run ${what}: ${cause.message}`;
       throw new ClusterError("NOT_SUPPORTED", message, { cause });
     });
     this.#trials.set(field, trial);
@@ -247,11 +245,12 @@ ${OUTER}`,
 
   /** Runs the host's shell in an empty image. */
   async #runTrial(field: ImageFeature): Promise<void> {
-    const hasImageUsers = field === "users";
+    const hasImageUsers = field === "users" || field === "compose";
     if (hasImageUsers) await checkPool(this.#host);
-    const hasNetwork = field === "image" || field === "names";
+    const hasNames = field === "names" || field === "compose";
+    const hasNetwork = field === "image" || hasNames;
     const named = { names: ["trial"], isOwn: false, ports: [{ port: 80, inside: 81, relay: 81 }] };
-    const hosts = () => field === "names" ? [named] : [];
+    const hosts = () => hasNames ? [named] : [];
     const problem = hasNetwork ? (await hostShell(NETWORK_CHECK_SCRIPT, [])).trim() : "";
     if (problem !== "") throw new Error(problem);
     this.#tools ??= await HostTools.find();

@@ -5,9 +5,14 @@ may_isolate() {
   if has bwrap; then
     "$@" bwrap --unshare-user --ro-bind / / true
   else
-    # Ubuntu's profile allows bwrap what it forbids to unshare.
-    "$@" unshare -Ur true || [ -e /etc/apparmor.d/bwrap-userns-restrict ]
+    "$@" unshare -Ur true
   fi
+}
+
+# Ubuntu has the sysctl. Any host may have a profile that takes capabilities from sandboxes.
+is_restricted() {
+  grep -qs 1 /proc/sys/kernel/apparmor_restrict_unprivileged_userns || exists "$PROFILE" ||
+    grep -Eqs '^unpriv_(bwrap|unshare) ' /sys/kernel/security/apparmor/profiles
 }
 
 step_inspect() {
@@ -35,8 +40,9 @@ step_inspect() {
   else
     for address in $(hostname -I); do say address "$address"; done
   fi
-  ! may_isolate >/dev/null 2>&1 || say isolates
-  ! grep -qs 1 /proc/sys/kernel/apparmor_restrict_unprivileged_userns || say apparmor
+  if is_restricted; then say apparmor; elif may_isolate >/dev/null 2>&1; then say isolates; fi
+  ! grep -qsx ENABLED=yes /etc/ufw/ufw.conf || say firewall ufw
+  [ ! -e /run/firewalld ] || say firewall firewalld
   ! has apt-get || say apt
   say free "$(df -k --output=avail /usr/lib | tail -n 1)"
   inspect_node
@@ -68,19 +74,20 @@ inspect_node() {
   say_file machines "$ETC/machines.json"
 }
 
-# listen SECONDS ADDRESS PORT... opens the ports that are not open yet, for other hosts to probe.
+# listen SECONDS ADDRESS PORT... opens the ports that are not open yet, for others to probe.
 step_listen() {
   seconds=$1 address=$2
   shift 2
   step_unlisten
-  case $address in *:*) bound="[$address]" ;; *) bound=$address ;; esac
+  # systemd takes a port alone for all addresses, of both IPv4 and IPv6.
+  case $address in 0.0.0.0) bound= ;; *:*) bound="[$address]:" ;; *) bound=$address: ;; esac
   for port; do
     if accepts "$address" "$port"; then
       say busy "$port"
       continue
     fi
     quietly systemd-run --collect --unit "muster-probe-$port" -p "RuntimeMaxSec=$seconds" \
-      systemd-socket-activate --accept --listen "$bound:$port" /bin/true
+      systemd-socket-activate --accept --listen "$bound$port" /bin/true
     await 10 accepts "$address" "$port" || say closed "$port"
   done
 }

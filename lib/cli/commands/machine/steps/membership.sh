@@ -91,6 +91,7 @@ step_disable() {
   quietly systemctl disable --now muster
   systemctl reset-failed muster 2>/dev/null || true
   remove_ports_unit
+  remove_profile
   restore_inotify
   nft delete table inet muster 2>/dev/null || true
   rm -f "$ETC/token" "$ETC/founder" "$ETC/machines.json" "$(data_directory)/admin.token"

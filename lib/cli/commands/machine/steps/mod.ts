@@ -3,6 +3,7 @@
  *
  * @module
  */
+import apparmor from "./apparmor.sh" with { type: "text" };
 import builds from "./builds.sh" with { type: "text" };
 import inspect from "./inspect.sh" with { type: "text" };
 import membership from "./membership.sh" with { type: "text" };
@@ -25,6 +26,7 @@ export const STEPS: string = [
   packages,
   builds,
   membership,
+  apparmor,
   userPool,
   workerPorts,
   restore,

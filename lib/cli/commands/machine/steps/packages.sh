@@ -51,6 +51,12 @@ apt_get() {
   done
 }
 
+# policy PACKAGE reports its installed and available versions, also from a new repository.
+step_policy() {
+  apt_get update || true
+  apt-cache policy -- "$1" | say_lines policy
+}
+
 # Without Pattern-Only, apt takes an unknown name with "." or "+" for a regular expression.
 apt_install() {
   apt_get -y -o APT::Cmd::Pattern-Only=true -o DPkg::Options::=--force-confold --no-remove \

@@ -10,9 +10,7 @@ step_user_pool() {
   [ -f "$shipped/$POOL_UNIT" ] || return 0
   # A link means that the operator has masked the unit.
   [ ! -L "$UNITS/$POOL_UNIT" ] || return 0
-  quietly systemctl daemon-reload || fail "systemctl daemon-reload failed"
-  # A node that was set up by hand may have no fixed user, and then does not isolate.
-  [ "$(unit User) $(unit DynamicUser)" = "muster no" ] || return 0
+  has_fixed_user || return 0
   copy_shipped 755 muster-user-pool.sh "$POOL_SCRIPT"
   run_pool_script reserve "$(data_directory)"
   # Unlike systemctl, this reports the cause of a failure. The unit then finds its work done.
@@ -22,6 +20,12 @@ step_user_pool() {
   quietly systemctl daemon-reload || fail "systemctl daemon-reload failed"
   pid=$(unit MainPID)
   [ "$pid" = 0 ] || grep -qsz '^MUSTER_USER_POOL=' "/proc/$pid/environ" || say restart
+}
+
+# A node that was set up by hand may have no fixed user, and then does not isolate.
+has_fixed_user() {
+  quietly systemctl daemon-reload || fail "systemctl daemon-reload failed"
+  [ "$(unit User) $(unit DynamicUser)" = "muster no" ]
 }
 
 # copy_shipped MODE NAME PATH

@@ -5,9 +5,10 @@ import type { PostgresService, ServiceRefusal } from "./model.ts";
 /** What each eligible host has installed, by its name. */
 export type Hosts = ReadonlyMap<string, HostSoftware>;
 
-/** These equal the bounds in `requirements.py`. */
+/** This and the next equal the bounds in `requirements.py`. */
 const OLDEST_MAJOR = 15;
-const OLDEST_PATRONI = "4.0.7";
+/** Earlier versions can lose commits in a failover. */
+export const OLDEST_PATRONI = "4.0.7";
 /** The first version in which the service's user may create roles. */
 const ROLES_MAJOR = 16;
 
@@ -50,7 +51,7 @@ export function missingSoftware(
   }, ({ majors }) => version in majors);
   need(
     { kind: "patroni", name: `Patroni ${OLDEST_PATRONI}`, install: ["patroni", "python3-etcd"] },
-    ({ patroni }) => (patroni ?? "0").localeCompare(OLDEST_PATRONI, "en", { numeric: true }) >= 0,
+    ({ patroni }) => isSafePatroni(patroni ?? "0"),
   );
   for (const name of service.extensions) {
     // PostgreSQL's own package may bring the extension.
@@ -62,6 +63,11 @@ export function missingSoftware(
     need({ kind: "setting", name, reason }, ({ rejected }) => !rejected[version]?.includes(name));
   }
   return refusals;
+}
+
+/** Whether a version is at least `OLDEST_PATRONI`. */
+export function isSafePatroni(version: string): boolean {
+  return version.localeCompare(OLDEST_PATRONI, "en", { numeric: true }) >= 0;
 }
 
 /** Debian's name for an extension's package. */

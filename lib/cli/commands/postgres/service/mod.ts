@@ -12,6 +12,7 @@
  *
  * @module
  */
+export { isSafePatroni, OLDEST_PATRONI } from "./hosts.ts";
 export { type ImageSettings, readService } from "./image.ts";
 export { describeRefusal, type PostgresService, type ServiceRefusal } from "./model.ts";
 export { checkService, type ServiceCheck, type UploadedServer, uploadServer } from "./steps.ts";

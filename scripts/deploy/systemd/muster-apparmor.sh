@@ -1,0 +1,3 @@
+#!/bin/sh
+# Runs a command under the AppArmor profile muster, which attaches to this file's installed path.
+exec "$@"
