@@ -11,7 +11,7 @@ apt-get -qq install -y --no-install-recommends \
   debootstrap default-jdk-headless docker-registry etcd-client etcd-server firefox-esr gunicorn haproxy \
   iproute2 jq libapache2-mod-php libapache2-mod-svn mariadb-server nghttp2-client nginx \
   openssh-client openssl pebble php-cli postgresql procps python3-aiosmtpd redis-server restic \
-  passt rsync skopeo subversion uvicorn wrk
+  passt qemu-system-x86 rsync skopeo subversion uvicorn wrk
 scripts/dev/install_patroni.sh
 scripts/clients/check.sh install
 # The Compose proof needs a static docker-compose. `.ci/run` shares this conda environment.

@@ -50,6 +50,7 @@ const SERVERS = [
   "mkfs.ext4",
   "python3",
 ];
+const GUEST = ["qemu-system-x86_64", "/bin/busybox"];
 const REAL_APPS = [...LAB, ...CLIENTS, "git", "apt-get", "micromamba", "npm"];
 
 /**
@@ -194,6 +195,12 @@ export const PROOFS: Readonly<Record<string, Proof>> = {
     script: "users.ts",
     needs: [...SERVERS, "docker-registry", "docker-compose", "/bin/busybox"],
     short: ["services"],
+  },
+  apparmor: {
+    script: "apparmor.ts",
+    needs: [...SERVERS, "docker-registry", "docker-compose", "pebble", ...GUEST],
+    runs: ["debian", "restricted"],
+    short: ["restricted"],
   },
   workflows: {
     script: "workflows.ts",

@@ -1,0 +1,3 @@
+x-muster:
+  failover: true
+  web: { domain: shop.example.com }
