@@ -25,12 +25,21 @@ export const SERVER_IMAGE = cachePath("server", IMAGE_SCRIPT);
 /** A layer over it: Node.js, and what a laptop would download from the npm registry. */
 export const LAPTOP_IMAGE = cachePath(`laptop-${Deno.version.deno}`, "deno.lock");
 
+/** The files that `with_uutils.sh` has unpacked, if the proof runs under that script. */
+const UUTILS = Deno.env.get("MUSTER_PROVE_UUTILS");
+const UUTILS_IMAGE = cachePath("uutils", "tests/prove/with_uutils.sh");
+/** The layers of a server, from the top. */
+export const SERVER_LAYERS = UUTILS ? [UUTILS_IMAGE, SERVER_IMAGE] : [SERVER_IMAGE];
+
 /** The directory with the server package of the last release, as `muster.tar.gz`. */
 export const RELEASE_IMAGE = `${CACHE}/release-${LAST_RELEASE}`;
 
 /** Builds the images that are not in the cache. */
 export async function buildImages(): Promise<void> {
   await build(SERVER_IMAGE, `unshare --mount sh ${IMAGE_SCRIPT} "$1" ${ROOT_ID}`);
+  if (UUTILS) {
+    await build(UUTILS_IMAGE, `cp -a ${UUTILS}/usr "$1"; chown -hR ${ROOT_ID}:${ROOT_ID} "$1"`);
+  }
   await build(
     LAPTOP_IMAGE,
     `home=$1/home/admin prefix=$1/usr/local

@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { isInLab, NetworkLab } from "../support/network_lab.ts";
-import { buildImages, LAPTOP_IMAGE, ROOT_ID, SERVER_IMAGE } from "./images.ts";
+import { buildImages, LAPTOP_IMAGE, ROOT_ID, SERVER_IMAGE, SERVER_LAYERS } from "./images.ts";
 import { Laptop } from "./laptop.ts";
 import { Machine } from "./machine.ts";
 import { sh } from "./shell.ts";
@@ -81,7 +81,7 @@ export class Lab implements AsyncDisposable {
     name: string,
     { init, diskDirectory, beforeBoot }: ServerOptions = {},
   ): Promise<Machine> {
-    const server = await this.#machine(name, [SERVER_IMAGE], diskDirectory);
+    const server = await this.#machine(name, SERVER_LAYERS, diskDirectory);
     await sh(`cd ${server.root}/etc/ssh; ssh-keygen -q -t ed25519 -N '' -f ssh_host_ed25519_key
       chown ${ROOT_ID}:${ROOT_ID} ssh_host_*`);
     // A user's own systemd would start for each of hundreds of logins.

@@ -78,7 +78,8 @@ if (flags["check"]) Deno.exit(missing.length > 0 ? 1 : 0);
 
 if (!existsSync(".git")) refuse("The proofs need a clone of the repository");
 const commit = checkoutId(".");
-const results = `.toolchain/proofs/${commit}-${form}`;
+const variant = Deno.env.has("MUSTER_PROVE_UUTILS") ? "-uutils" : "";
+const results = `.toolchain/proofs/${commit}-${form}${variant}`;
 Deno.mkdirSync(results, { recursive: true });
 
 await shareBundles();
