@@ -3,9 +3,13 @@ import { shellName } from "./guard.ts";
 import type { Launch } from "./launch.ts";
 import { shellQuoted } from "../../core/mod.ts";
 
-/** Prints the path of `env` if it reports ignored or blocked signals. That takes GNU's `env`. */
+/**
+ * Prints the path of `env` if a signal is ignored or blocked, and `env` can reset it. The pattern
+ * matches a mask without the signals 1 to 31; the C library reserves the next two for itself.
+ */
 const PROBE_SCRIPT = `PATH=/usr/bin:/bin:$PATH
-listed=$(env --list-signal-handling true 2>&1) && [ -n "$listed" ] && command -v env`;
+grep -E '^Sig(Ign|Blk):' /proc/self/status | grep -qv '[08]0000000$' &&
+  env --default-signal true && command -v env`;
 
 /**
  * Keeps programs from inheriting ignored signals. A node that a script starts with `&` ignores

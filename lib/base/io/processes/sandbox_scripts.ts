@@ -63,7 +63,7 @@ echo "=$status" >&3`;
 
 /** Reads $1 bytes of the input into the variable `script`, and leaves the rest to the program. */
 export function readScript(dd: string): string {
-  return `script=$(${dd} bs="$1" count=1 iflag=fullblock 2>/dev/null) || exit`;
+  return `script=$(${dd} bs="$1" count=1 iflag=fullblock status=none) || exit`;
 }
 
 /**

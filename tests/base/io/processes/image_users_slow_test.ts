@@ -3,6 +3,7 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import { entryPorts } from "../../../../lib/base/io/processes/images/network.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { namesIn } from "../../../support/in_folder.ts";
+import { outputOf } from "../../../support/output_of.ts";
 import { poll } from "../../../support/polling.ts";
 import { testAsNode, Watched, WWW } from "./image_node.ts";
 
@@ -46,6 +47,22 @@ await test("an image has its own users, groups and devices, as under Podman", as
     "LD_PRELOAD=/absent.so",
     "a.b=c",
   ]);
+});
+
+const OTHER_COREUTILS = "a sandbox needs no printf program, and runs each tool under its own name";
+// The test's node is still root here, and has its own mount namespace.
+if (Deno.env.get("MUSTER_TEST_NODE")?.startsWith(OTHER_COREUTILS)) {
+  const script = "mount -t tmpfs none /usr/local/bin; ln -s /bin/false /usr/local/bin/printf";
+  await outputOf(["sh", "-ec", script], "/");
+}
+
+await test(OTHER_COREUTILS, async (node) => {
+  // The kernel takes this name from the same path as `AT_EXECFN`.
+  const options = {
+    image: { tools: ["head"] },
+    start: { command: ["head /proc/self/comm"] },
+  } as const;
+  assertEquals(await node.lines("", options), ["head"]);
 });
 
 await test("an account whose name is a number does not replace that id", async (node) => {

@@ -46,7 +46,7 @@ cd "$1" || exit`;
 
 /** Fails unless the exec shell has `requests` open. A check has its timeout instead. */
 const FIND_SHELL = `attempts=0
-until dd of=requests oflag=nonblock count=0 2>/dev/null; do
+until dd if=/dev/null of=requests oflag=nonblock conv=nocreat 2>/dev/null; do
   attempts=$((attempts + 1))
   if [ $attempts = ${FIND_ATTEMPTS} ]; then
     echo 'muster: the shell muster-exec does not run in this worker. If the program has killed it, reload the program' >&2

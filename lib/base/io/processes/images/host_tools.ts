@@ -3,6 +3,8 @@ import { posix } from "node:path";
 
 /** The directory inside a sandbox where the host's tools and their libraries are mounted. */
 export const TOOLS = "/.muster";
+/** Has a link to the dynamic loader for each tool, with the tool's name. */
+const LOADERS = `${TOOLS}/loaders`;
 /** Where the tools that build a sandbox are looked for. */
 export const SYSTEM_PATH = "/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin";
 
@@ -40,6 +42,9 @@ interface Tool {
 /**
  * Runs the host's programs inside an image, which may have no shell and another C library. Each is
  * mounted with its libraries, and started through the host's dynamic loader.
+ *
+ * The loader is run under the tool's name, because one binary may be many tools. uutils 0.8 chooses
+ * among them by the name of the file that the kernel has executed (`AT_EXECFN`).
  */
 export class HostTools {
   readonly #tools = new Map<ToolName, Tool>();
@@ -66,14 +71,19 @@ export class HostTools {
   mounts(names: readonly ToolName[]): string[] {
     const files = names.flatMap((name) => this.#tool(name).files);
     const targets = new Map(files.map((file) => [`${TOOLS}/${posix.basename(file)}`, file]));
-    return ["--tmpfs", TOOLS, ...[...targets].flatMap(([to, from]) => ["--ro-bind", from, to])];
+    const binds = [...targets].flatMap(([to, from]) => ["--ro-bind", from, to]);
+    const links = [...new Set(names)].flatMap((name) => {
+      const { loader } = this.#tool(name);
+      return loader === undefined ? [] : ["--symlink", `../${loader}`, `${LOADERS}/${name}`];
+    });
+    return ["--tmpfs", TOOLS, "--dir", LOADERS, ...binds, ...links];
   }
 
   /** The command line that runs a tool in the sandbox. `options` go to the dynamic loader. */
   command(name: ToolName, options: readonly string[] = ["--library-path", TOOLS]): string[] {
     const { loader } = this.#tool(name);
     const path = `${TOOLS}/${name}`;
-    return loader === undefined ? [path] : [`${TOOLS}/${loader}`, ...options, path];
+    return loader === undefined ? [path] : [`${LOADERS}/${name}`, ...options, path];
   }
 
   #tool(name: ToolName): Tool {

@@ -222,7 +222,7 @@ exec ${enterCommand(network, pool)} sh -c 'eval "$MUSTER_ENTER"' "$0" "$@"`,
       MUSTER_KEEP: `cd /
 ${pasta ? `if read -r _; then { ${pasta}; } & fi` : ""}
 exec 2>/dev/null
-cat
+while read -r _; do :; done
 trap '' TERM
 kill -TERM 0
 ${remove} || { sleep 1; ${remove}; }

@@ -108,7 +108,7 @@ export function mountTreeOf(
   ];
   // With the braces, a script that is cut short is a syntax error.
   const input = `{ ${lines.join("\n")}\n}\n`;
-  const read = `dd bs=${utf8Bytes(input)} count=1 iflag=fullblock 2>/dev/null`;
+  const read = `dd bs=${utf8Bytes(input)} count=1 iflag=fullblock status=none`;
   const options = outermost.flatMap(({ from, to, isWritable, stage, children }) => {
     if (children.length > 0) return ["--bind", `${scratch}/${stage}`, to];
     return [isWritable ? "--bind" : "--ro-bind", posix.resolve(scratch, from), to];

@@ -26,7 +26,7 @@ const FATAL_STATUSES = [4, 5, 7, 8, 9, 11, 31].map((signal) => 128 + signal);
  * neither that descriptor nor the keeper's FIFO.
  *
  * The `unshare` of util-linux 2.36 and 2.37 leaves SIGINT and SIGTERM ignored, and no shell can
- * trap them after that. Only GNU's `env` can undo it, which those hosts have.
+ * trap them after that. `env --default-signal` undoes that; BusyBox lacks it.
  */
 export function outerNamespace(notFound: string): string[] {
   const script = `! env --default-signal true 2>/dev/null || set -- env --default-signal "$@"

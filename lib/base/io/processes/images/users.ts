@@ -20,12 +20,14 @@ const CAPABILITIES: readonly string[] = [
 
 /**
  * Creates the inner namespace, and opens it as descriptor 9. It runs in the pool, in the sandbox's
- * temporary directory. An id map must be set in one write, which bash's own `printf` would split.
+ * temporary directory. An id map must be set in one write. `dd` writes a block at once, whereas
+ * some versions of `printf` write each line separately.
  */
 export const OPEN_INNER_NAMESPACE = `mkfifo inner
 unshare --user sh -c 'echo; exec sleep 60' >inner &
 read -r _ <inner
-for map in uid_map gid_map; do env printf '0 0 1\\n1 1 65535\\n' >/proc/$!/$map; done
+printf '0 0 1\\n1 1 65535\\n' >ids
+for map in uid_map gid_map; do dd if=ids status=none >/proc/$!/$map; done
 exec 9</proc/$!/ns/user
 kill -KILL $!
 wait`;

@@ -90,10 +90,9 @@ export class Pause implements ProcessPause {
     const live = processes.filter(({ threads }) => threads.length > 0);
     if (live.length === 0) return;
     // An application's own script(1) would stop itself for good on reading the SIGCHLD of a stop.
-    // The kernel drops that signal if a plain one is already pending. In an image, the host's
-    // script(1) has the name of its dynamic loader.
+    // The kernel drops that signal if a plain one is already pending.
     const scripts = live.map(({ parent }) => parent)
-      .filter((parent) => /^(script$|ld-)/.test(trees.get(parent)?.name ?? ""));
+      .filter((parent) => trees.get(parent)?.name === "script");
     if (scripts.length > 0) await this.#shell.run(`kill -s CHLD ${scripts.join(" ")}`);
     for (const { pid } of live) this.#signalled.add(pid);
     await this.#shell.stop(live.flatMap(signalTargets));
