@@ -160,8 +160,8 @@ export type FileTree = Pick<FileSystem, "info" | "list">;
  * two also work on files that the node's pool of user ids owns.
  */
 export interface ConfinedFiles extends EntryOperations {
-  /** Copies relative paths, with their parents, into another directory. Links stay links. */
-  copy(paths: readonly string[], to: string): Promise<void>;
+  /** Copies a relative path into another directory. Links stay links. */
+  copy(path: string, to: string): Promise<void>;
   /** Reads the directory and its shallowest entries, `limit` in all. It throws if it cannot. */
   snapshot(limit: number): Promise<FileTree>;
   /** The directory's path without links. */

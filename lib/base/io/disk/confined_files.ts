@@ -93,10 +93,10 @@ function confinedTo(files: FileSystem, processes: Processes, top: string): Confi
     createLink: (path, target) => tool("ln", "-sT", "--", target, path),
     rename: (from, to) => tool("mv", "-fT", from, to),
     remove: (path) => tool("sh", "-c", REMOVE, "sh", path),
-    syncDirectory: (path) => tool("sync", `${path}/.`),
-    async copy(paths, to) {
-      const command = ["cp", "-RP", "--preserve=mode,links", "--parents", "--", ...paths, to];
-      await run(processes, [top, to], command);
+    // Without an option, uutils' `sync` waits for every disk, and reports no error.
+    syncDirectory: (path) => tool("sync", "-d", `${path}/.`),
+    async copy(path, to) {
+      await run(processes, [top, to], ["cp", "-RP", "--preserve=mode,links", "--", path, to]);
     },
     snapshot: async (limit) =>
       parseSnapshot(top, (await run(processes, [top], snapshotCommand(limit))).toString()),

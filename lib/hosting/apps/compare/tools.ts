@@ -15,22 +15,23 @@ export const READERS = {
 } as const;
 
 /**
- * Renames into `data` whatever the directory $0 has and `data` lacks. The kernel refuses a rename
- * that would replace something. The working directory is checked after `cd`, so no symbolic link is
- * followed, even one that a program makes meanwhile. The exit status of `mv -n` differs between
- * versions, so the script fails if it finds a file left, and prints its name.
+ * Moves into `data` whatever the directory $0 has and `data` lacks. Files are linked and then
+ * deleted, since the kernel never lets a link replace anything, while uutils' `mv -n` can. The
+ * working directory is checked after `cd`, so no symbolic link is followed, even one that a program
+ * makes meanwhile. The script fails if a name was taken or a file is left, and prints that name.
  */
 export const PUBLISH = `shopt -s dotglob nullglob
 home=$(pwd -P)
 merge() (
-  cd -P "$home/data$1" && [ "$PWD" = "$home/data$1" ] || exit
-  find "$home/$0$1" -mindepth 1 -maxdepth 1 -exec mv -n -t . {} +
-  for path in "$home/$0$1"/*; do
-    if [ -d "$path" ] && [ ! -L "$path" ]; then merge "$1/\${path##*/}"; fi
-  done
+  staged=$home/$0$1 status=0
+  cd -P "$home/data$1" && [ "$PWD" = "$home/data$1" ] || exit 0
+  find "$staged" -maxdepth 1 ! -type d -exec ln -P -t . {} + || status=1
+  find "$staged" -maxdepth 1 ! -type d -delete
+  find "$staged" -mindepth 1 -maxdepth 1 -type d -exec mv -n -t . {} +
+  for path in "$staged"/*; do merge "$1/\${path##*/}" || status=1; done
+  exit $status
 )
-merge ""
-! find "$0" ! -type d -printf '%P\\n' -quit | grep -a '' >&2`;
+merge "" && ! find "$0" ! -type d -printf '%P\\n' -quit | grep -a '' >&2`;
 
 /**
  * Lets one user's tools read and rename its files whatever their modes, if the host allows that.

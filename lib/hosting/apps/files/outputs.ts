@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { posix } from "node:path";
 import { badRequest, isWithin } from "../../../base/core/mod.ts";
 import type { Disk } from "./file_writer.ts";
 import { checkSize, type Entry, ManifestWriter, withLayers } from "./manifest.ts";
@@ -28,7 +29,11 @@ export async function stableOutputs(
   const copy = disk.temporary();
   try {
     await disk.files.createDirectory(copy, 0o700);
-    if (tops.length > 0) await confined.copy(tops, copy);
+    for (const parent of new Set(tops.flatMap((top) => stepsTo(top).slice(0, -1)))) {
+      const { mode = 0 } = confined.info(`${directory}/${parent}`) ?? {};
+      await disk.files.createDirectory(`${copy}/${parent}`, mode & 0o777 | 0o700);
+    }
+    for (const top of tops) await confined.copy(top, posix.dirname(`${copy}/${top}`));
     return { directory: copy, [Symbol.asyncDispose]: () => disk.discard(copy) };
   } catch (error) {
     await disk.discard(copy);

@@ -5,6 +5,7 @@
  */
 import { formatMebibytes } from "../../../../base/core/mod.ts";
 import type { RoundDependencies } from "./round.ts";
+import { localCopy } from "./rsync.ts";
 import { run, type Sandbox } from "./shell.ts";
 
 /** The file that describes the complete round. */
@@ -38,7 +39,9 @@ export async function sweep(sandbox: Sandbox, kept: readonly number[]): Promise<
  */
 export async function prepareDraft(sandbox: Sandbox, tree: number): Promise<void> {
   await sweep(sandbox, [tree - 1, tree]);
-  const link = `{ [ ! -d ${tree - 1} ] || cp -alT ${tree - 1} linking; }`;
+  // uutils' `cp -al` would lose the times of directories, and set the modes of the shared files.
+  const copy = `${localCopy(sandbox)} --recursive --link-dest=../${tree - 1} ${tree - 1}/ linking`;
+  const link = `{ [ ! -d ${tree - 1} ] || ${copy}; }`;
   const create = `${link} && mkdir -p linking && mv -T linking ${tree}`;
   // On a read-only disk, this fails before the holder pauses its programs.
   const resume = `if [ -d ${tree} ]; then touch ${tree}; else ${create}; fi`;

@@ -6,6 +6,7 @@
 import { EMPTIED_PERCENT } from "./limits.ts";
 import { type Entry, listTree } from "./listing.ts";
 import { EMPTIED_FILES, volumeOf } from "./program/mod.ts";
+import { localCopy } from "./rsync.ts";
 import { attempt, failure, type Sandbox } from "./shell.ts";
 
 /** The directory of the store in which the copies are made. */
@@ -66,7 +67,8 @@ export async function copyToKept(
   let bytes = 0;
   await listTree(sandbox, from, (entry) => bytes += entry.isLinked ? entry.bytes : 0);
   if (2 * bytes > roomBytes) return "they would take over half of its free space";
-  const link = `find . ! -type d -links 1 -exec cp -Pl --parents -t "$OLDPWD/${to}" {} +`;
+  const link = `find . ! -type d -links 1 -print0 >"$tmp/.linked" && ${localCopy(sandbox)}` +
+    ` --files-from="$tmp/.linked" --from0 --link-dest="$PWD" . "$OLDPWD/${to}"`;
   // tar adds files to these directories, and then restores their modes. It would leave an inherited
   // setgid bit on a new directory with the mode 700.
   const open = "! -perm -700 -exec chmod u+rwx {} ';'";

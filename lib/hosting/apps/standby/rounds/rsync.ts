@@ -28,6 +28,11 @@ export function attributeFlags({ hasImageUsers }: Ownership): string[] {
   return [...types, "--perms", "--times", "--modify-window=-1", ...owners];
 }
 
+/** The start of a command that copies between two directories of one sandbox. */
+export function localCopy(ownership: Ownership): string {
+  return `rsync ${attributeFlags(ownership).join(" ")}`;
+}
+
 /** One volume to compare with its copy. */
 export interface Comparison {
   readonly name: string;
