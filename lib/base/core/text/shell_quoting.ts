@@ -8,3 +8,8 @@ export function shellWord(text: string): string {
   // zsh expands a word that starts with `=`.
   return /^(?!=)[\w.,:/@=+-]+$/.test(text) ? text : shellQuoted(text);
 }
+
+/** A shell script without its empty lines, and those that have only a comment. */
+export function withoutComments(script: string): string {
+  return script.replace(/^ *(#.*)?\n/gm, "");
+}

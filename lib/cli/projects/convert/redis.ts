@@ -3,7 +3,7 @@
  * append-only file.
  */
 import { posix } from "node:path";
-import { isWithin } from "../../../base/core/mod.ts";
+import { isWithin, withoutComments } from "../../../base/core/mod.ts";
 import { objectOf, stringsOf } from "../model/mod.ts";
 import script from "./append_only.sh" with { type: "text" };
 import { dataStoreNamed, dataStoreOf, REDIS } from "./data_stores.ts";
@@ -12,7 +12,7 @@ import { ownWordsOf, type Service } from "./stack.ts";
 import type { VolumeUse } from "./storage.ts";
 
 /** The words that start a server with an append-only file. Editing a comment restarts nothing. */
-const WRAPPER = ["sh", "-ec", script.replace(/^ *(#.*)?\n/gm, ""), "append-only"];
+const WRAPPER = ["sh", "-ec", withoutComments(script), "append-only"];
 const CONFIGURATION_FILE = /[^\s"']+\.conf\b/;
 const CHOOSES_SAVING = /--(save|appendonly|snapshot_cron|sentinel)\b|_AOF_ENABLED=/i;
 /** The wrapper cannot tell where the data is with these. */

@@ -13,6 +13,7 @@
  * | the variables, the terminal and the command        | `entry.ts`           |
  * | secrets in arguments and variables                 | `substitution.ts`    |
  * | checks and commands inside a running worker        | `exec_shell.ts`      |
+ * | their two ends: in the sandbox, and on the host    | `exec_*.sh`          |
  * | the terminals' path for the node                   | `terminals.ts`       |
  * | faking the success of `chown` and `setuid`         | `seccomp.ts`         |
  * | the image's real users instead                     | `users.ts`           |

@@ -15,6 +15,7 @@
  *
  * @module
  */
+import { withoutComments } from "../../../../base/core/mod.ts";
 import mariadb from "./mariadb.sh" with { type: "text" };
 import mysql from "./mysql.sh" with { type: "text" };
 import mysqlStart from "./mysql_start.sh" with { type: "text" };
@@ -34,5 +35,5 @@ const SCRIPTS = {
 
 /** A whole script. It has no comments, so that editing those restarts nothing. */
 export function backupScript(name: keyof typeof SCRIPTS): string {
-  return SCRIPTS[name].replace(/^ *(#.*)?\n/gm, "");
+  return withoutComments(SCRIPTS[name]);
 }

@@ -1,7 +1,9 @@
 # shellcheck shell=sh
-# Fetches a snapshot from Redis or Valkey, as a replica does. Their Alpine images have no Bash. The
-# arguments are the server's host (empty for a private port), its port, the path of the volume, and
-# the server's command line.
+# Backs up Redis or Valkey into $MUSTER_BACKUP_DIR, by fetching a snapshot as a replica does. It runs
+# with -e, in the server's image and with the server's variables. Alpine images have no Bash.
+#
+# The arguments are the server's host (empty for a private port), its port, the path of the volume,
+# and the server's command line, from `redisCommandLine` in `named_backups.ts`.
 host=${1:-$MUSTER_TCP_HOST} port=$2 line=$4
 volume=$(cd "$3" && pwd -P)
 
@@ -16,23 +18,34 @@ ask() {
   "$client" -h "$host" -p "$port" "$@" </dev/null
 }
 
+# CONFIG GET prints a setting's name, and then its value.
 setting() {
   ask config get "$1" | sed -n 2p
 }
 
-# Prints the server's password, from wherever the server got it.
+# Prints the server's password. Only here can its files be read and its variables expanded. The
+# first of these counts:
+#
+#   1. the shell word after --requirepass in its command line, such as "$(cat /run/secrets/redis)"
+#   2. the last requirepass line of its .conf file, or of $MUSTER_BACKUP_FLAGS
+#   3. the file $REDIS_PASSWORD_FILE, or $REDIS_PASSWORD
 password() {
-  # A Compose project keeps a script that has a password in a variable.
+  # If a Compose service's script has a password, its command is `sh -c eval "$NAME"`, and the
+  # script is in that variable.
   case $line in *' eval "$'*) eval "line=${line##* eval }" ;; esac
+  # Some images take further flags from these variables.
   line="$line ${REDIS_ARGS-} ${VALKEY_EXTRA_FLAGS-}"
-  # A shell word is made of double quotes, single quotes, substitutions and plain characters.
+  # A regular expression for one piece of a shell word: "text", 'text', $(command) or a character.
   piece='"(\$\([^)]*\)|[^"])*"|'"'[^']*'"'|\$\([^)]*\)|[^ ;&|"'"']"
   word=$(printf '%s\n' "$line" | sed -nE "s/.*--requirepass +(($piece)+).*/\\1/p")
+  # The last word that ends in .conf.
   file=$(printf '%s\n' "$line" | sed -nE 's/.* ([^ ]+\.conf)( .*|$)/\1/p')
-  # Redis reads the single argument "--requirepass X" as a further line of its configuration.
+  # The value without its quotes. Redis reads the single argument "--requirepass X" as a further
+  # line of its configuration, and $MUSTER_BACKUP_FLAGS has such arguments.
   configured=$({ cat "$file" 2>/dev/null || :; printf '\n%s\n' "${MUSTER_BACKUP_FLAGS-}"; } |
     sed -nE "s/^ *(--)?requirepass +[\"']?(.*[^\"'[:space:]]).*/\\2/p" | tail -n 1)
   if [ -n "$word" ]; then
+    # Expand the word, as the shell that started the server did.
     (eval "printf %s $word") 2>/dev/null
   elif [ -n "$configured" ]; then
     printf %s "$configured"
@@ -60,6 +73,7 @@ copy_rest() {
   done
 }
 
+# Step 1: log in, or copy the files of a stopped server.
 # A server without a password refuses a client that sends one, so the first attempt has none.
 given=${REDISCLI_AUTH:-${VALKEYCLI_AUTH-}}
 unset REDISCLI_AUTH VALKEYCLI_AUTH
@@ -84,6 +98,7 @@ case $reply in
   *) fail "the server answers $reply" ;;
 esac
 
+# Step 2: ask where its files are. `log` and `logs` are its append-only file and their directory.
 data=$(setting dir)
 snapshot=$(setting dbfilename)
 logs=$(setting appenddirname)
@@ -96,6 +111,7 @@ case $data/ in
   *) fail "the data directory $data is not in the volume at $volume" ;;
 esac
 
+# Step 3: write a data directory on which the server can start.
 copy_rest "$volume"
 ask --rdb "$target/$snapshot"
 # With appendonly, the server ignores its snapshot, but loads one that has the name of its log.
@@ -104,6 +120,7 @@ case $(setting appendonly) in
   no) ;;
   *) fail "the server has stopped answering" ;;
 esac
+# The server's user must own the new files.
 if [ "$(id -u)" = 0 ]; then
   find "$target" -maxdepth 1 -user 0 -exec chown "$(stat -c %u:%g "$data")" {} +
 fi
