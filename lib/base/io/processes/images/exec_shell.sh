@@ -19,7 +19,7 @@ supervise() {
   # A shell's background jobs ignore SIGINT and SIGQUIT. Checks do without the reset, which an old
   # `env` lacks.
   reset_signals=
-  [ "$kind" = check ] || reset_signals="$env --default-signal"
+  [ "$kind" = check ] || reset_signals="$env --default-signal=INT,QUIT"
   $setsid $reset_signals $sh -c "$read_and_run" sh "$script_bytes" \
     <&5 >&6 2>&7 3<&- 4>&- 5<&- 6>&- 7>&- 9>&- &
   command=$!

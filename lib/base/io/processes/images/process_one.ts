@@ -29,7 +29,8 @@ const FATAL_STATUSES = [4, 5, 7, 8, 9, 11, 31].map((signal) => 128 + signal);
  * trap them after that. `env --default-signal` undoes that; BusyBox lacks it.
  */
 export function outerNamespace(notFound: string): string[] {
-  const script = `! env --default-signal true 2>/dev/null || set -- env --default-signal "$@"
+  const script = `reset="env --default-signal=INT,TERM"
+! $reset true 2>/dev/null || set -- $reset "$@"
 (exec "$@" 3>&- 6>&-)
 status=$?
 [ $status != 127 ] || echo ${shellQuoted(notFound)} >&2
