@@ -13,8 +13,10 @@ download() {
   local apt=$1
   local keyring=/usr/share/keyrings/debian-archive-keyring.gpg
   mkdir -p "$apt/lists/partial" "$apt/archives/partial"
-  echo "deb [signed-by=$keyring] ${DEBIAN_MIRROR:-http://deb.debian.org/debian} testing main" \
-    >"$apt/sources.list"
+  local mirror
+  # shellcheck disable=SC2016
+  mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p)
+  echo "deb [signed-by=$keyring] ${DEBIAN_MIRROR:-$mirror} testing main" >"$apt/sources.list"
   # With an empty list of installed packages, apt also fetches every dependency.
   touch "$apt/status"
   local options=(
@@ -29,11 +31,11 @@ download() {
 if [ ! -d $layer ]; then
   work=$(mktemp -d $layer.XXXXXX)
   download "$work"
-  for package in "$work"/archives/*.deb; do dpkg-deb --extract "$package" "$work/root"; done
-  for tool in "$work"/root/usr/lib/cargo/bin/coreutils/*; do
-    ln -s coreutils "$work/root/usr/bin/${tool##*/}"
+  for package in "$work"/archives/*.deb; do dpkg-deb --extract "$package" "$work/files"; done
+  for tool in "$work"/files/usr/lib/cargo/bin/coreutils/*; do
+    ln -s coreutils "$work/files/usr/bin/${tool##*/}"
   done
-  mv -T "$work/root" $layer
+  mv -T "$work/files" $layer
   rm -r "$work"
 fi
 
