@@ -91,8 +91,12 @@ export async function checkOthers({ guest }: Setting): Promise<string> {
   await guest.run(
     `setpriv --reuid muster --regid muster --clear-groups ${script} ${USE_CAPABILITY}`,
   );
-  for (const prefix of ["", script, "aa-exec -p muster --"]) {
-    const asNobody = "setpriv --reuid nobody --regid nogroup --clear-groups";
+  const asNobody = "setpriv --reuid nobody --regid nogroup --clear-groups";
+  // Anybody can ask for the profile, but keeps the label that Ubuntu's kernel restricts. Debian's
+  // kernel does not restrict it.
+  const label = await guest.run(`${asNobody} aa-exec -p muster -- cat /proc/self/attr/current`);
+  assertEquals(label, "muster//&unconfined (enforce)");
+  for (const prefix of ["", script]) {
     const { code } = await guest.attempt(`${asNobody} env ${prefix} ${USE_CAPABILITY}`);
     assert(code !== 0, `Another user has capabilities in a sandbox, with "${prefix}"`);
   }
