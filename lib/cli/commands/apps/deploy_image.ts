@@ -57,6 +57,8 @@ export interface PlannedDeploy extends ImageOptions {
 /** The result of looking up an image in a registry. */
 export interface FoundImage {
   readonly digest: string;
+  /** An index has one digest for all architectures, but other layers for each. */
+  readonly architecture: string;
   /** See `PullResult.fetched`. */
   readonly fetched: ReleaseImage | undefined;
   /** The application that has its layers, unless this is a dry run. */
@@ -157,7 +159,7 @@ export function combineImages(
 }
 
 async function pull(deploy: PlannedDeploy): Promise<PreparedImage> {
-  const { session, isDryRun } = deploy;
+  const { session, isDryRun, earlier } = deploy;
   const { member, reply } = await askHolders<PullResult>(isDryRun ? "resolve" : "pull", deploy);
   const { image, fetched, pulledBytes, isKept = false } = reply;
   const { bytes: earlierBytes = 0 } = (session.facts["pull"] ?? {}) as { bytes?: number };
@@ -175,10 +177,11 @@ async function pull(deploy: PlannedDeploy): Promise<PreparedImage> {
       `${member.name} has lost a layer since the pull: deploy again`,
     );
   };
-  const { digest } = image;
-  const found = fetched === undefined && deploy.earlier?.digest === digest
-    ? deploy.earlier
-    : { digest, fetched, app: deploy.plan.app, member: member.id };
+  const { digest, architecture } = image;
+  const isSame = earlier?.digest === digest && earlier.architecture === architecture;
+  const found = isSame && fetched === undefined
+    ? earlier
+    : { digest, architecture, fetched, app: deploy.plan.app, member: member.id };
   return { image, read, holders: [member], isKept, found };
 }
 
