@@ -89,6 +89,7 @@ Deno.test("a program in an image sees only its own image, and the files that it 
   const cases: { edit: Edit; effects: string }[] = [
     { edit: { web: { replicas: 2 }, worker: { replicas: 3 } }, effects: "" },
     { edit: { secrets: { KEY: 2 } }, effects: "worker migrate" },
+    { edit: { top: { image: `site:1@sha256:${"a".repeat(64)}` } }, effects: "" },
     { edit: { workerImage: "c" }, effects: "worker migrate" },
     { edit: { files: "other" }, effects: "migrate" },
     { edit: { worker: { tcp: { port: 15_000 }, listen: 1 } }, effects: "web worker" },

@@ -42,3 +42,11 @@ Deno.test("the member that has a tag's layers pulls it only for its own architec
     assertEquals(request.member, puller);
   }
 });
+
+Deno.test("a deploy without Compose sends only the fields that 0.8.0 accepts", async () => {
+  const accepted = ["op", "member", "plan", "refresh", "login", "sameAs", "program"];
+  for (const isDryRun of [true, false]) {
+    const { request } = await prepare("ada", { isDryRun });
+    assertEquals(Object.keys(request).filter((field) => !accepted.includes(field)), []);
+  }
+});
