@@ -80,6 +80,13 @@ export async function findManifest(
   throw unusable("its manifest is neither OCI nor Docker schema 2: build it with a current tool");
 }
 
+/** The digest that an index lists for an architecture; `undefined` if this is not an index. */
+export function entryOfIndex(document: Uint8Array, architecture: string): string | undefined {
+  const { manifests, layers } = fieldsIn(parseDocument(document));
+  if (Array.isArray(layers) || !Array.isArray(manifests)) return undefined;
+  return chooseManifest(manifests.map(fieldsIn), architecture);
+}
+
 /** The digest of the index entry for an architecture, or else of the one without a platform. */
 function chooseManifest(entries: readonly JsonObject[], architecture: string): string {
   const matching = entries.filter(({ platform }) => matchesPlatform(platform, architecture));

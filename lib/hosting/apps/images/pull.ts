@@ -21,6 +21,7 @@ import {
   ARCHITECTURE,
   checkLayers,
   describeImage,
+  entryOfIndex,
   findManifest,
   hashIn,
   parseDocument,
@@ -108,14 +109,12 @@ class Pull {
 
   /** Gets the image whose index or only manifest is `top`. */
   async #fetch(digest: string, top: Uint8Array): Promise<PullResult> {
-    const { files, app, siblings, reference, downloads } = this.#setting;
-    const read = async (wanted: string) => {
-      if (wanted === digest) return top;
-      if (downloads !== "none" && !this.#isDownloaded(hashIn(wanted))) {
-        await this.#download(wanted, await files.storedLayers([app, ...siblings]), 0);
-      }
-      return verifyDigest(wanted, this.#downloaded(wanted) ?? await this.#readManifest(wanted));
-    };
+    const { reference, downloads } = this.#setting;
+    if (downloads !== "none") await this.#downloadBehindIndex(top);
+    const read = async (wanted: string) =>
+      wanted === digest
+        ? top
+        : verifyDigest(wanted, this.#downloaded(wanted) ?? await this.#readManifest(wanted));
     const manifest = await findManifest(digest, ARCHITECTURE, read);
     const { layers } = manifest;
     checkLayers(layers);
@@ -132,6 +131,17 @@ class Pull {
     const image = describeImage(facts, parseDocument(verifyDigest(manifest.config, config)));
     if (missing.length > 0) await this.#store(layers);
     return { image, fetched: image, pulledBytes: layerBytes(missing) };
+  }
+
+  /**
+   * If `top` is an index, downloads this platform's manifest together with its layers, which saves
+   * a GET. The size of those is not known until the download has ended.
+   */
+  async #downloadBehindIndex(top: Uint8Array): Promise<void> {
+    const { files, app, siblings } = this.#setting;
+    const manifest = entryOfIndex(top, ARCHITECTURE);
+    if (manifest === undefined) return;
+    await this.#download(manifest, await files.storedLayers([app, ...siblings]), 0);
   }
 
   #readManifest(digest: string | undefined): Promise<Uint8Array> {
