@@ -12,6 +12,11 @@ export const PULLS = 4;
 export const WAITING_PULLS = 256;
 /** Milliseconds between progress checks and reports of a download: a progress bar looks smooth. */
 export const PULL_POLL_MS = 250;
+/**
+ * Bytes of free space from which a download may start before its size is known. It is stopped once
+ * it has taken half of the space, and the other half outlasts `PULL_POLL_MS` at 2 GB/s.
+ */
+export const UNSIZED_PULL_ROOM_BYTES = 1_073_741_824;
 /** Milliseconds without a byte after which a pull fails: skopeo retries a 429 for 30 s. */
 export const PULL_SILENCE_MS = 90_000;
 /** Milliseconds for checking a tag with HEAD: three requests, after which skopeo can still do it. */

@@ -26,7 +26,13 @@ import {
   hashIn,
   parseDocument,
 } from "./documents.ts";
-import { DOCUMENT_BYTES, PULL_MS, PULL_POLL_MS, PULL_SILENCE_MS } from "./limits.ts";
+import {
+  DOCUMENT_BYTES,
+  PULL_MS,
+  PULL_POLL_MS,
+  PULL_SILENCE_MS,
+  UNSIZED_PULL_ROOM_BYTES,
+} from "./limits.ts";
 import { credentialsFor, type RegistryLogin, Skopeo } from "./skopeo.ts";
 import { digestOfTag } from "./tag_check.ts";
 
@@ -119,7 +125,7 @@ class Pull {
     const { layers } = manifest;
     checkLayers(layers);
     const missing = downloads === "none" ? [] : await this.#missingOf(layers);
-    // Without an index, nothing is downloaded yet. With one, a skipped layer may have been corrupt.
+    // Either nothing is downloaded yet, or a layer that was skipped as stored has proved corrupt.
     const absent = missing.filter(([hash]) => !this.#isDownloaded(hash));
     if (absent.length > 0) {
       const skipped = layers.filter(([hash]) => !new Map(absent).has(hash));
@@ -135,12 +141,13 @@ class Pull {
 
   /**
    * If `top` is an index, downloads this platform's manifest together with its layers, which saves
-   * a GET. The size of those is not known until the download has ended.
+   * a GET. Their size is not known until the download has ended, so a nearly full disk skips this.
    */
   async #downloadBehindIndex(top: Uint8Array): Promise<void> {
     const { files, app, siblings } = this.#setting;
     const manifest = entryOfIndex(top, ARCHITECTURE);
-    if (manifest === undefined) return;
+    const room = this.#disk.files.room(this.#directory) ?? Infinity;
+    if (manifest === undefined || room < UNSIZED_PULL_ROOM_BYTES) return;
     await this.#download(manifest, await files.storedLayers([app, ...siblings]), 0);
   }
 
@@ -228,6 +235,7 @@ class Pull {
       if (clock.now() - startedAt > PULL_MS) {
         throw registryFault(`the download did not end within ${PULL_MS / 60_000} minutes`);
       }
+      // The store needs room for a second copy of what has arrived.
       if (bytes > 0) this.#disk.checkRoom(totalBytes || bytes);
       await sleep(clock, PULL_POLL_MS, finished);
     }

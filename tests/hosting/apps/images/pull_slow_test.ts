@@ -7,6 +7,7 @@ import { SystemProcesses } from "../../../../lib/base/io/processes/mod.ts";
 import { parseReference } from "../../../../lib/hosting/apps/config/mod.ts";
 import type { Layer, MemberFiles } from "../../../../lib/hosting/apps/files/mod.ts";
 import { pullImage, type PullSetting } from "../../../../lib/hosting/apps/images/pull.ts";
+import type { ReleaseImage } from "../../../../lib/hosting/apps/protocol/mod.ts";
 import { NEEDS_BUBBLEWRAP } from "../../../support/bubblewrap.ts";
 import { HubRegistry } from "../../../support/hub_registry.ts";
 import { hasCommands, layer } from "../../../support/images.ts";
@@ -66,8 +67,16 @@ Deno.test("a pull of an image behind an index", NEEDS_SKOPEO, (t) =>
         ...options,
       });
 
+    const known: ReleaseImage[] = [];
+
     await t.step("takes two GETs of a manifest", async () => {
-      assertEquals(await hub.manifestGetsOf(() => pull(Infinity)), 2);
+      const gets = await hub.manifestGetsOf(async () => known.push((await pull(Infinity)).image));
+      assertEquals(gets, 2);
       assertEquals(hub.downloads.splice(0).length, 2);
+    });
+
+    await t.step("is refused before any download on a nearly full disk", async () => {
+      await assertRejects(() => pull(1), ClusterError, "too full");
+      assertEquals(hub.downloads, []);
     });
   }));
