@@ -34,7 +34,7 @@ import {
   UNSIZED_PULL_ROOM_BYTES,
 } from "./limits.ts";
 import { credentialsFor, type RegistryLogin, Skopeo } from "./skopeo.ts";
-import { digestOfTag } from "./tag_check.ts";
+import { digestOfTag, mayHaveRule } from "./tag_check.ts";
 
 /** The inputs of one pull. */
 export interface PullSetting {
@@ -105,6 +105,8 @@ class Pull {
   async #unchangedDigest(): Promise<string | undefined> {
     const { reference, login, known, signal } = this.#setting;
     if (known.length === 0) return undefined;
+    const registriesConf = await this.#skopeo.registriesConf().catch(() => undefined);
+    if (registriesConf === undefined || mayHaveRule(registriesConf, reference)) return undefined;
     const { clock } = this.#disk;
     const digest = await digestOfTag(reference, credentialsFor(reference, login), {
       clock,

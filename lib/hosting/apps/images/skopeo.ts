@@ -46,6 +46,12 @@ interface Cause {
 
 /** The sandbox's `/tmp` is in memory, so the login reaches no disk and no command line. */
 const AUTH_FILE = "/tmp/auth.json";
+/** Prints the system's `registries.conf` and its drop-in files. The sandbox's home has none. */
+const PRINT_REGISTRIES_CONF = `for directory in /etc/containers /usr/share/containers; do
+  for file in "$directory"/registries.conf "$directory"/registries*.conf.d/*.conf; do
+    if [ -e "$file" ]; then cat "$file" || exit; echo; fi
+  done
+done`;
 const COMMAND_NOT_FOUND = 127;
 /** Matches the ways in which registries say that a login is missing or wrong. */
 const ACCESS_DENIED =
@@ -108,6 +114,11 @@ export class Skopeo {
     await this.#run(["--insecure-policy", "copy", ...flags, this.#source(digest), DESTINATION]);
   }
 
+  /** The text of skopeo's `registries.conf` files, as its sandbox shows them. */
+  async registriesConf(): Promise<string> {
+    return new TextDecoder().decode(await this.#runScript(PRINT_REGISTRIES_CONF, []));
+  }
+
   /**
    * The flag that keeps skopeo from recompressing layers, which would change their digests. Ubuntu
    * 22.04's skopeo 1.4 lacks `--preserve-digests`. The fallback converts a manifest and
@@ -136,11 +147,16 @@ export class Skopeo {
     ];
   }
 
-  async #run(args: readonly string[]): Promise<Uint8Array> {
+  #run(args: readonly string[]): Promise<Uint8Array> {
+    return this.#runScript(`cat >${AUTH_FILE} && exec skopeo "$@"`, args);
+  }
+
+  /** Runs a shell script in skopeo's sandbox, with the login on its standard input. */
+  async #runScript(script: string, args: readonly string[]): Promise<Uint8Array> {
     const { processes, directory, reference, signal } = this.#setting;
     const auth = Buffer.from(this.#credentials ?? "").toString("base64");
     const start = {
-      command: ["/bin/sh", "-c", `cat >${AUTH_FILE} && exec skopeo "$@"`, "sh", ...args],
+      command: ["/bin/sh", "-c", script, "sh", ...args],
       cwd: directory,
       env: { XDG_RUNTIME_DIR: "/tmp", HOME: "/tmp" },
       isolation: { release: directory, home: directory, volumes: [], hidesRoot: true },

@@ -3,7 +3,7 @@
  * of a manifest but no HEAD, and skopeo can only send a GET.
  *
  * This only saves a request, so it covers the usual case and gives up on anything else, such as a
- * redirect or a private CA. skopeo then does the lookup, and explains any failure.
+ * redirect, a mirror or a private CA. skopeo then does the lookup, and explains any failure.
  */
 import { Buffer } from "node:buffer";
 import http, { type IncomingMessage } from "node:http";
@@ -21,7 +21,20 @@ const MANIFEST_TYPES = [
   "application/vnd.docker.distribution.manifest.v2+json",
 ].join(", ");
 
+/** The parts of `registries.conf` that no full reference depends on: comments, and short names. */
+const IRRELEVANT_SETTINGS = /^[ \t]*(#.*|unqualified-search-registries.*|\[aliases\][^[]*)/gm;
+
 type Send = (method: "GET" | "HEAD", url: URL, authorization?: string) => Promise<IncomingMessage>;
+
+/**
+ * Whether `registries.conf` may block a registry, or give it a mirror or another location. It does
+ * not parse TOML, and errs towards yes: the host's name, any wildcard or any escape counts.
+ */
+export function mayHaveRule(registriesConf: string, { registry }: ImageReference): boolean {
+  const settings = registriesConf.replace(IRRELEVANT_SETTINGS, "").toLowerCase();
+  const host = registry.replace(/:\d+$/, "").toLowerCase();
+  return [host, "*", "\\"].some((text) => settings.includes(text));
+}
 
 /**
  * The digest that the registry states for a reference's tag, or `undefined` after any failure.

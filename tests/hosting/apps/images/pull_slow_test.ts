@@ -79,4 +79,13 @@ Deno.test("a pull of an image behind an index", NEEDS_SKOPEO, (t) =>
       await assertRejects(() => pull(1), ClusterError, "too full");
       assertEquals(hub.downloads, []);
     });
+
+    await t.step("checks a deployed tag through skopeo if that has rules for it", async () => {
+      const lookUp = () => pull(Infinity, { known, downloads: "none" });
+      assertEquals(await hub.manifestGetsOf(lookUp), 0);
+      const rule = `[[registry]]\nlocation = "${hub.address}"\nblocked = true`;
+      await Deno.writeTextFile(`${folder}/containers/registries.conf.d/shop.conf`, rule);
+      // skopeo itself reads the real directory, so it still reaches the registry.
+      assertEquals(await hub.manifestGetsOf(lookUp), 1);
+    });
   }));

@@ -3,7 +3,7 @@ import { assertEquals, assertMatch } from "@std/assert";
 import type { Clock } from "../../../../lib/base/core/mod.ts";
 import { SystemClock } from "../../../../lib/base/io/clock_and_entropy.ts";
 import { parseReference } from "../../../../lib/hosting/apps/config/mod.ts";
-import { digestOfTag } from "../../../../lib/hosting/apps/images/tag_check.ts";
+import { digestOfTag, mayHaveRule } from "../../../../lib/hosting/apps/images/tag_check.ts";
 import { HubRegistry } from "../../../support/hub_registry.ts";
 import { layer } from "../../../support/images.ts";
 import { LOGIN } from "../../../support/registry.ts";
@@ -82,4 +82,30 @@ Deno.test("a silent registry is given up at the deadline", async () => {
   });
   assertEquals(await check(server.address, undefined, { setTimer } as Clock), undefined);
   reply.resolve(new Response());
+});
+
+Deno.test("a registry with a rule in registries.conf is left to skopeo", () => {
+  const stock = `# [[registry]]
+    # prefix = "*.docker.io"
+    unqualified-search-registries = ["quay.io", "docker.io"]
+    [aliases]
+    "node" = "docker.io/library/node"
+  `;
+  const cases: [reference: string, rule: string, expected: boolean][] = [
+    ["node:24", "", false],
+    ["node:24", '[[registry]]\nlocation = "quay.io"\nblocked = true', false],
+    ["node:24", '[[registry]]\nlocation = "docker.io"\nblocked = true', true],
+    ["node:24", '[[registry]]\nprefix = "docker.io/library"\nlocation = "a.test"', true],
+    [
+      "node:24",
+      'registry = [{ location = "docker.io", mirror = [{ location = "a.test" }] }]',
+      true,
+    ],
+    ["node:24", "[registries.block]\nregistries = [\n  'docker.io',\n]", true],
+    ["eu.a.test/shop:1", '[[registry]]\nprefix = "*.a.test"\nblocked = true', true],
+    ["a.test:5000/shop:1", '[[registry]]\nprefix = "a.test"\nlocation = "b.test"', true],
+  ];
+  for (const [reference, rule, expected] of cases) {
+    assertEquals(mayHaveRule(stock + rule, parseReference(reference)), expected, rule);
+  }
 });
