@@ -64,7 +64,7 @@ export function declaredMounts(
         return pathMounts(service, { setting, source: file, target }, stack).map((mount) => {
           if (mount.target !== target || mount.type === "upload") return mount;
           if (keepsAccess(service, { target, access }, stack)) return { ...mount, access };
-          const text = `${name} gets mode 0444, since its user could not read it otherwise`;
+          const text = `${name} loses its uid, gid and mode, since its user could not read it`;
           service.report("fact", setting, text);
           return mount;
         });

@@ -45,12 +45,19 @@ testRows([
     images: { web: { user: "node" } },
     fields: { [KEY]: { secret: "FILE_KEY#" } },
   },
+  {
+    name: "without the image's users, the report names no mode that the file will not have",
+    ...withKey({ user: "1000" }, { uid: "33", mode: 0o400 }),
+    options: { web: { users: "one" } },
+    noted: /^(?![^]*0444)[^]*could not read/,
+  },
   ...[
     { user: "", access: { uid: "999", mode: 0o600 } },
     { user: "999", access: { uid: "999", mode: 0o600 } },
     { user: "postgres", access: { uid: "999", mode: 0o600 } },
     { user: "999:70", access: { gid: "70", mode: 0o640 } },
     { user: "999", group_add: ["70"], access: { gid: "70", mode: 0o640 } },
+    { user: "999:0", access: { mode: 0o440 } },
     { user: "999", access: { mode: 0o555 } },
   ].map(({ access, ...settings }) => ({
     name: `it keeps ${JSON.stringify(access)} for ${JSON.stringify(settings)}, who may read it`,
