@@ -6,17 +6,22 @@
  */
 import type { JsonObject } from "../../../base/core/mod.ts";
 import { objectOf, stringOf } from "../model/mod.ts";
+import { HIGHEST_UID } from "./limits.ts";
 import type { Service, Stack } from "./stack.ts";
 import { fieldOf } from "./values.ts";
 
 const READABLE_BY = { owner: 0o400, group: 0o040, others: 0o004 } as const;
+const NUMERIC_ID = /^\d+$/;
 
-/** Whether `access` applies: unless it locks the service's user out, or is deployed already. */
-export function keepsAccess(
+/**
+ * The owner and mode with which a service can read a file; `undefined` for the default ones. It is
+ * `access` itself, unless that would lock the service's user out and is not deployed already.
+ */
+export function usableAccess(
   service: Service,
   { target, access }: { target: string; access: JsonObject },
   { liveFiles = {} }: Stack,
-): boolean {
+): JsonObject | undefined {
   const user = stringOf(service.options.programFields.user ?? service.user);
   const isLive = Object.values(liveFiles).some((file) => {
     const program = objectOf(fieldOf(objectOf(file?.["programs"]), service.name));
@@ -24,17 +29,32 @@ export function keepsAccess(
     return stringOf(program["user"]) === user &&
       ["uid", "gid", "mode"].every((key) => mount[key] === access[key]);
   });
-  return isLive || mayRead(user || (service.config?.user ?? ""), service.groupAdd, access);
+  const account = user || (service.config?.user ?? "");
+  if (isLive || mayRead(account, service.groupAdd, access)) return access;
+  // A bare uid has root's group, unless the image's `/etc/passwd` gives it another. As the owner, it
+  // can read that group's file in both cases, and the mode need not be widened.
+  if (!NUMERIC_ID.test(account) || !mayRead(`${account}:0`, [], access)) return undefined;
+  const isOwnerAllowed = allows(access, READABLE_BY.owner);
+  return isOwnerAllowed ? { ...access, uid: Math.min(Number(account), HIGHEST_UID) } : access;
 }
 
-/** Only the image knows the id behind a name, so a name may be any id but root's. */
+/** Whether `USER[:GROUP]`, with these further groups, can read a file, as far as is known. */
 function mayRead(account: string, groups: readonly string[], access: JsonObject): boolean {
   const [user = "", group = ""] = account.split(":");
-  const { uid = 0, gid = 0, mode = "0444" } = access;
-  const mayBe = (name: string, id: unknown) =>
-    /^\d+$/.test(name) ? Number(name) === id : (name === "root") === (id === 0);
-  const allows = (bit: number) => (parseInt(stringOf(mode), 8) & bit) !== 0;
-  return ["", "0", "root"].includes(user) || allows(READABLE_BY.others) ||
-    (allows(READABLE_BY.owner) && mayBe(user, uid)) ||
-    (allows(READABLE_BY.group) && [group, ...groups].some((each) => mayBe(each, gid)));
+  const { uid = 0, gid = 0 } = access;
+  return ["", "0", "root"].includes(user) || allows(access, READABLE_BY.others) ||
+    (allows(access, READABLE_BY.owner) && mayHaveId(user, uid)) ||
+    (allows(access, READABLE_BY.group) && [group, ...groups].some((each) => mayHaveId(each, gid)));
+}
+
+function allows({ mode = "0444" }: JsonObject, bit: number): boolean {
+  return (parseInt(stringOf(mode), 8) & bit) !== 0;
+}
+
+/** Whether a user or group, which is a number or a name, may be the one with this id. */
+function mayHaveId(name: string, id: unknown): boolean {
+  if (NUMERIC_ID.test(name)) return Number(name) === id;
+  if (name === "root") return id === 0;
+  // Only the image knows the id of another name, or of the group of a user that names none.
+  return id !== 0;
 }

@@ -14,3 +14,5 @@ export const SERVICE_START_MS = 120_000;
 export const VOLUME_START_MS = 600_000;
 /** Milliseconds of a program's longest time limit, as `services.json` allows. */
 export const LONGEST_MS = 3_600_000;
+/** The highest `uid` of a secret's mount, as `services.json` allows. A higher user runs as this. */
+export const HIGHEST_UID = 65_535;

@@ -2,7 +2,7 @@
 import { posix } from "node:path";
 import { isWithin, type JsonObject } from "../../../base/core/mod.ts";
 import type { LocalPath } from "../read/mod.ts";
-import { keepsAccess } from "./file_access.ts";
+import { usableAccess } from "./file_access.ts";
 import { pathInProject } from "./image_sources.ts";
 import { secretNameFor } from "./secret_values.ts";
 import type { Service, Stack } from "./stack.ts";
@@ -63,10 +63,13 @@ export function declaredMounts(
       if (file) {
         return pathMounts(service, { setting, source: file, target }, stack).map((mount) => {
           if (mount.target !== target || mount.type === "upload") return mount;
-          if (keepsAccess(service, { target, access }, stack)) return { ...mount, access };
-          const text = `${name} loses its uid, gid and mode, since its user could not read it`;
+          const usable = usableAccess(service, { target, access }, stack);
+          if (usable === access) return { ...mount, access };
+          const text = usable === undefined
+            ? `${name} loses its uid, gid and mode, since its user could not read it`
+            : `${name} belongs to its user, who may not be in root's group`;
           service.report("fact", setting, text);
-          return mount;
+          return { ...mount, ...usable && { access: usable } };
         });
       }
       service.report("refused", setting, `${name} has no value`);

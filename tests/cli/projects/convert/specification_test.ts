@@ -45,6 +45,12 @@ testRows([
     images: { web: { user: "node" } },
     fields: { [KEY]: { secret: "FILE_KEY#" } },
   },
+  ...[["1001", 1_001], ["1000690000", 65_535]].map(([user, uid]) => ({
+    name: `user ${user} may have root's group or not, so it gets that group's file as its own`,
+    ...withKey({ user: String(user) }, { mode: 0o440 }),
+    fields: { [KEY]: { secret: "FILE_KEY#", uid: Number(uid), mode: "0440" } },
+    noted: /web \(secrets\): key belongs to its user/,
+  })),
   {
     name: "without the image's users, the report names no mode that the file will not have",
     ...withKey({ user: "1000" }, { uid: "33", mode: 0o400 }),
