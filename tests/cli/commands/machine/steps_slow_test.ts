@@ -167,29 +167,6 @@ test("the user pool is installed only where the build, the unit and the host all
   assertEquals((await host.step("user_pool", ["new"]))("restart"), [""]);
 });
 
-test("an AppArmor profile stays only if it loads, and is removed with the node", async (host) => {
-  const files = ["/etc/apparmor.d/muster", "/usr/local/libexec/muster-apparmor"];
-  const present = () => files.filter((path) => existsSync(host.root + path));
-  host.write("/usr/local/sbin/apparmor_parser", '#!/bin/sh\n. /run/parser; echo "$1" >>/run/calls');
-  host.write("/run/DynamicUser", "no");
-  host.write("/top/systemd/muster.apparmor", "# profile");
-  host.write("/top/systemd/muster-apparmor.sh", "# script");
-  await host.upload("new");
-  await host.step("configure", ["new", "", ""]);
-  host.write("/run/parser", "echo unknown rule >&2; exit 1");
-  assertMatch(String((await host.step("apparmor", ["new"]))("error")), /muster: unknown rule$/);
-  assertEquals(present(), []);
-
-  host.write("/run/parser", "");
-  await host.step("resume", NODE);
-  // This node has started without the profile.
-  assertEquals([(await host.step("apparmor", ["new"]))("restart"), present()], [[""], files]);
-  assertEquals(Number(Deno.statSync(host.root + files[1]).mode) & 0o777, 0o750);
-  assertEquals((await host.inspect()).namespaces, "apparmor");
-  await host.step("disable");
-  assertEquals([host.read("/run/calls"), present()], ["--replace\n--remove", []]);
-});
-
 test("the ports of workers are closed, unless a server uses one or the unit is masked", async (host) => {
   const unit = "/etc/systemd/system/muster-worker-ports.service";
   const setUp = async (build: string) => {

@@ -11,7 +11,7 @@ may_isolate() {
 
 # Ubuntu has the sysctl. Any host may have a profile that takes capabilities from sandboxes.
 is_restricted() {
-  grep -qs 1 /proc/sys/kernel/apparmor_restrict_unprivileged_userns || exists "$PROFILE" ||
+  grep -qs 1 /proc/sys/kernel/apparmor_restrict_unprivileged_userns || has_profile ||
     grep -Eqs '^unpriv_(bwrap|unshare) ' /sys/kernel/security/apparmor/profiles
 }
 

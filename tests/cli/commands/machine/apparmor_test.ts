@@ -1,0 +1,62 @@
+/** What `muster machine` does on a host whose AppArmor restricts user namespaces. */
+import { existsSync } from "node:fs";
+import { assertEquals, assertMatch } from "@std/assert";
+import { NEEDS_BUBBLEWRAP } from "../../../support/bubblewrap.ts";
+import { inFolder } from "../../../support/in_folder.ts";
+import { FakeHost } from "./fake_host.ts";
+
+const PROFILE = "/etc/apparmor.d/muster";
+const SCRIPT = "/usr/local/libexec/muster-apparmor";
+const PARSER = "/usr/local/sbin/apparmor_parser";
+const SHIPPED = Deno.readTextFileSync(
+  new URL("../../../../scripts/deploy/systemd/muster.apparmor", import.meta.url),
+).trim();
+
+/** The host has the build `new`. Its parser runs /run/parser, and records the calls that succeed. */
+function test(name: string, check: (host: FakeHost) => Promise<void>): void {
+  Deno.test(name, NEEDS_BUBBLEWRAP, () =>
+    inFolder(async (folder) => {
+      const host = new FakeHost(folder);
+      host.write(PARSER, '#!/bin/sh\n. /run/parser; echo "$1" >>/run/calls');
+      host.write("/run/parser", "");
+      host.write("/run/DynamicUser", "no");
+      host.write("/usr/lib/muster/new/systemd/muster.apparmor", SHIPPED);
+      host.write("/usr/lib/muster/new/systemd/muster-apparmor.sh", "# script");
+      await host.inspect();
+      await check(host);
+    }));
+}
+
+function present({ root }: FakeHost, paths = [PROFILE, SCRIPT]): string[] {
+  return paths.filter((path) => existsSync(root + path));
+}
+
+test("a profile is installed only if it loads, and is removed with the node", async (host) => {
+  host.write("/run/parser", "echo unknown rule >&2; exit 1");
+  assertMatch(String((await host.step("apparmor", ["new"]))("error")), /muster: unknown rule$/);
+  assertEquals(present(host), []);
+
+  host.write("/run/parser", "");
+  // This node has started without the profile.
+  host.write("/run/node", "");
+  assertEquals((await host.step("apparmor", ["new"]))("restart"), [""]);
+  assertEquals(Number(Deno.statSync(host.root + SCRIPT).mode) & 0o777, 0o750);
+  assertEquals((await host.inspect()).namespaces, "apparmor");
+
+  host.write("/usr/lib/muster/new/systemd/muster.apparmor", `${SHIPPED} typo`);
+  host.write("/run/parser", "exit 1");
+  await host.step("apparmor", ["new"]);
+  assertEquals(host.read(PROFILE), SHIPPED);
+
+  host.write("/run/parser", "");
+  await host.step("disable");
+  assertEquals([host.read("/run/calls"), present(host)], ["--replace\n--remove", []]);
+});
+
+test("an operator's own profile is neither replaced nor removed", async (host) => {
+  const own = "profile muster /opt/muster {}";
+  host.write(PROFILE, own);
+  assertMatch(String((await host.step("apparmor", ["new"]))("error")), /is not Muster's: rename/);
+  await host.step("disable");
+  assertEquals([host.read(PROFILE), present(host, [SCRIPT, "/run/calls"])], [own, []]);
+});
