@@ -47,10 +47,7 @@ export function entryProblems(hosts: readonly Host[], cluster: string): string[]
     return platformProblems(host).concat(about(
       host,
       twin !== host && `it is the same machine as ${twin.destination}: name it once`,
-      host.id !== "" && host.cluster === "" && host.namespaces === "forbidden" &&
-        "user namespaces are forbidden, and isolation needs them: set the sysctl " +
-          "user.max_user_namespaces to 15000 and, if it exists, " +
-          "kernel.unprivileged_userns_clone to 1",
+      host.id !== "" && host.cluster === "" && namespaceProblem(host),
       Math.abs(skewMs) > MACHINE_CLOCK_SKEW_MS &&
         `its clock is ${formatAge(Math.abs(skewMs))} ${skewMs > 0 ? "ahead of" : "behind"} this ` +
           "computer's: run timedatectl set-ntp true on the one that is wrong",
@@ -62,6 +59,16 @@ export function entryProblems(hosts: readonly Host[], cluster: string): string[]
           `muster login ${host.destination} and muster machine add; to reuse the host, ${away}`,
     ));
   });
+}
+
+function namespaceProblem({ namespaces, getsProfile }: Host): string | false {
+  if (namespaces === "forbidden") {
+    return "user namespaces are forbidden, and isolation needs them: set the sysctl " +
+      "user.max_user_namespaces to 15000 and, if it exists, kernel.unprivileged_userns_clone to 1";
+  }
+  return namespaces === "apparmor" && !getsProfile &&
+    "AppArmor forbids user namespaces, and Muster's profile needs apparmor_parser: install the " +
+      "package apparmor";
 }
 
 /** Why a unit cannot be pointed at the package. */

@@ -28,8 +28,10 @@ export interface Host {
   readonly hasSystemd: boolean;
   readonly hasApt: boolean;
   readonly missingTools: readonly string[];
-  /** Whether users may create user namespaces, or that AppArmor restricts them. */
+  /** Whether users may create user namespaces, or that AppArmor is what forbids it. */
   readonly namespaces: "allowed" | "forbidden" | "apparmor";
+  /** Whether AppArmor restricts them, if only for images, and the host can load our profile. */
+  readonly getsProfile: boolean;
   /** The firewall that runs on it, if that is `ufw` or `firewalld`. */
   readonly firewall: string;
   /** How far its clock is at least ahead of ours; negative if it is behind. */
@@ -91,7 +93,8 @@ export function readHost(destination: string, report: Report, from: Millis, to: 
     hasSystemd: has("systemd"),
     hasApt: has("apt"),
     missingTools: report("lacks"),
-    namespaces: has("apparmor") ? "apparmor" : has("isolates") ? "allowed" : "forbidden",
+    namespaces: has("isolates") ? "allowed" : has("apparmor") ? "apparmor" : "forbidden",
+    getsProfile: has("apparmor") && has("parser"),
     firewall: text("firewall"),
     skewMs: time - Math.min(Math.max(time, from), to),
     freeMebibytes: has("free") ? Math.floor(Number(text("free")) / 1024) : Infinity,

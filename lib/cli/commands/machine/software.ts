@@ -195,7 +195,7 @@ export async function setUpNamespaces(
 ): Promise<boolean> {
   let needsRestart = false;
   for (const [step, consequence] of Object.entries(NAMESPACE_STEPS)) {
-    if (step === "apparmor" && host.namespaces !== "apparmor") continue;
+    if (step === "apparmor" && !host.getsProfile) continue;
     try {
       const report = await session.step(host, step, [build]);
       needsRestart ||= report("restart").length > 0;

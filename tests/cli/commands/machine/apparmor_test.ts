@@ -1,6 +1,9 @@
 /** What `muster machine` does on a host whose AppArmor restricts user namespaces. */
 import { existsSync } from "node:fs";
-import { assertEquals, assertMatch } from "@std/assert";
+import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import { entryProblems } from "../../../../lib/cli/commands/machine/checks.ts";
+import type { Session } from "../../../../lib/cli/commands/machine/session.ts";
+import { setUpNamespaces } from "../../../../lib/cli/commands/machine/software.ts";
 import { NEEDS_BUBBLEWRAP } from "../../../support/bubblewrap.ts";
 import { inFolder } from "../../../support/in_folder.ts";
 import { FakeHost } from "./fake_host.ts";
@@ -30,6 +33,38 @@ function test(name: string, check: (host: FakeHost) => Promise<void>): void {
 function present({ root }: FakeHost, paths = [PROFILE, SCRIPT]): string[] {
   return paths.filter((path) => existsSync(root + path));
 }
+
+function restrict(host: FakeHost): void {
+  host.write("/sys/kernel/security/apparmor/profiles", "unpriv_unshare (enforce)\n");
+}
+
+async function problemsOf(host: FakeHost): Promise<string> {
+  return entryProblems([await host.inspect()], "").join("\n");
+}
+
+test("a restricted host is refused if the profile cannot help it", async (host) => {
+  restrict(host);
+  assertNotMatch(await problemsOf(host), /namespaces/);
+  host.write("/run/user.max_user_namespaces", "0");
+  assertMatch(await problemsOf(host), /forbidden.*max_user_namespaces/);
+  host.write("/run/user.max_user_namespaces", "15000");
+  Deno.removeSync(host.root + PARSER);
+  assertMatch(await problemsOf(host), /install the package apparmor/);
+});
+
+test("a container that isolates, and has no parser, is left without a profile", async (host) => {
+  restrict(host);
+  Deno.removeSync(host.root + PARSER);
+  host.write("/usr/local/sbin/setpriv", "#!/bin/sh\n");
+  const steps: string[] = [];
+  const step = (_: unknown, name: string) => {
+    steps.push(name);
+    return Promise.resolve(() => []);
+  };
+  await setUpNamespaces({ step } as unknown as Session, await host.inspect(), "new");
+  assertEquals(steps, ["user_pool"]);
+  assertNotMatch(await problemsOf(host), /namespaces/);
+});
 
 test("a profile is installed only if it loads, and is removed with the node", async (host) => {
   host.write("/run/parser", "echo unknown rule >&2; exit 1");

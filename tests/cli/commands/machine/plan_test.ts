@@ -67,7 +67,7 @@ Deno.test("each failed check names its host and its fix", () => {
 });
 
 Deno.test("a host whose AppArmor restricts user namespaces is not refused", () => {
-  const ubuntu = host(1, { isolates: [], apparmor: "" });
+  const ubuntu = host(1, { isolates: [], apparmor: "", parser: "" });
   assertEquals(planInit([ubuntu], [], "run").founder?.host.namespaces, "apparmor");
 });
 

@@ -5,7 +5,8 @@ may_isolate() {
   if has bwrap; then
     "$@" bwrap --unshare-user --ro-bind / / true
   else
-    "$@" unshare -Ur true
+    # Ubuntu's profile allows bwrap what it forbids to unshare.
+    "$@" unshare -Ur true || [ -e /etc/apparmor.d/bwrap-userns-restrict ]
   fi
 }
 
@@ -13,6 +14,16 @@ may_isolate() {
 is_restricted() {
   grep -qs 1 /proc/sys/kernel/apparmor_restrict_unprivileged_userns || has_profile ||
     grep -Eqs '^unpriv_(bwrap|unshare) ' /sys/kernel/security/apparmor/profiles
+}
+
+inspect_namespaces() {
+  # No profile helps where one of these turns user namespaces off.
+  for setting in user.max_user_namespaces kernel.unprivileged_userns_clone; do
+    [ "$(sysctl -n "$setting" 2>/dev/null)" != 0 ] || return 0
+  done
+  ! may_isolate >/dev/null 2>&1 || say isolates
+  ! is_restricted || say apparmor
+  ! has apparmor_parser || say parser
 }
 
 step_inspect() {
@@ -40,7 +51,7 @@ step_inspect() {
   else
     for address in $(hostname -I); do say address "$address"; done
   fi
-  if is_restricted; then say apparmor; elif may_isolate >/dev/null 2>&1; then say isolates; fi
+  inspect_namespaces
   ! grep -qsx ENABLED=yes /etc/ufw/ufw.conf || say firewall ufw
   [ ! -e /run/firewalld ] || say firewall firewalld
   ! has apt-get || say apt
