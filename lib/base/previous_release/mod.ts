@@ -28,5 +28,5 @@ export {
   withProblems,
   withVersionMarks,
 } from "./deploys.ts";
-export { ISOLATES_BY_DEFAULT } from "./isolation.ts";
+export { HAS_APPARMOR_PROFILE, ISOLATES_BY_DEFAULT } from "./isolation.ts";
 export { ASK_AGAIN_IF_ISOLATED, PREVIOUS_SECRETS } from "./secret_values.ts";

@@ -1,8 +1,8 @@
-import { ISOLATES_BY_DEFAULT } from "../../../base/previous_release/mod.ts";
+import { HAS_APPARMOR_PROFILE, ISOLATES_BY_DEFAULT } from "../../../base/previous_release/mod.ts";
 import { ClusterError, formatAge } from "../../../base/core/mod.ts";
 import { compare } from "../../../base/std/semver/compare.ts";
 import { parse } from "../../../base/std/semver/parse.ts";
-import type { Host } from "./host.ts";
+import { flagOf, type Host } from "./host.ts";
 import { BUILD_MEBIBYTES, MACHINE_CLOCK_SKEW_MS } from "./limits.ts";
 
 /** An error whose details are printed below its message, one on each line. */
@@ -91,6 +91,21 @@ export function isolationProblems(host: Host, running: string): string[] {
     deploys && !hasChosen && compareVersions(running, ISOLATES_BY_DEFAULT) < 0 &&
       "its applications are not isolated: first set MUSTER_ISOLATE=true in /etc/muster/muster.env " +
         "(see docs/reference/deployment.md#isolate-an-existing-node), or MUSTER_ISOLATE=false",
+  );
+}
+
+/** Why a node of `version` would not start on a host where it needs our AppArmor profile. */
+export function profileProblems(host: Host, version: string): string[] {
+  // A member that runs without the profile does not depend on it.
+  const dependsOnIt = host.namespaces === "apparmor" && (host.cluster === "" || host.hasProfile) &&
+    flagOf(host, "isolate") !== "false";
+  return about(
+    host,
+    dependsOnIt && compareVersions(version, HAS_APPARMOR_PROFILE) < 0 &&
+      `AppArmor forbids the user namespaces that isolation needs, and Muster ${version} has no ` +
+        "profile for that: run apt install bubblewrap apparmor-profiles, copy " +
+        "/usr/share/apparmor/extra-profiles/bwrap-userns-restrict to /etc/apparmor.d, and run " +
+        `systemctl reload apparmor. Images need Muster ${HAS_APPARMOR_PROFILE} or later there`,
   );
 }
 

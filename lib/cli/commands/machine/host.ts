@@ -32,6 +32,8 @@ export interface Host {
   readonly namespaces: "allowed" | "forbidden" | "apparmor";
   /** Whether AppArmor restricts them, if only for images, and the host can load our profile. */
   readonly getsProfile: boolean;
+  /** Whether that profile is installed. */
+  readonly hasProfile: boolean;
   /** The firewall that runs on it, if that is `ufw` or `firewalld`. */
   readonly firewall: string;
   /** How far its clock is at least ahead of ours; negative if it is behind. */
@@ -95,6 +97,7 @@ export function readHost(destination: string, report: Report, from: Millis, to: 
     missingTools: report("lacks"),
     namespaces: has("isolates") ? "allowed" : has("apparmor") ? "apparmor" : "forbidden",
     getsProfile: has("apparmor") && has("parser"),
+    hasProfile: has("profile"),
     firewall: text("firewall"),
     skewMs: time - Math.min(Math.max(time, from), to),
     freeMebibytes: has("free") ? Math.floor(Number(text("free")) / 1024) : Infinity,

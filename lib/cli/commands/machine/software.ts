@@ -1,7 +1,7 @@
 import { ClusterError } from "../../../base/core/mod.ts";
 import { type Architecture, obtainPackage, type ServerPackage } from "../../package/mod.ts";
 import { UsageError } from "../../exit_code.ts";
-import { about, refuse } from "./checks.ts";
+import { about, profileProblems, refuse } from "./checks.ts";
 import type { Host } from "./host.ts";
 import { SYSTEM_PACKAGES } from "./limits.ts";
 import { refuseOldPatroni } from "./patroni.ts";
@@ -69,6 +69,7 @@ export async function planSoftware(
     built.set(architecture, muster);
     software.push({ host, muster, missing });
   }
+  refuse(software.flatMap(({ host, muster }) => profileProblems(host, muster.version)));
   return software;
 }
 

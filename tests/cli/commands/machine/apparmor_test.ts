@@ -1,9 +1,10 @@
 /** What `muster machine` does on a host whose AppArmor restricts user namespaces. */
 import { existsSync } from "node:fs";
-import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import { assertEquals, assertMatch, assertNotMatch, assertRejects } from "@std/assert";
+import { ClusterError, VERSION } from "../../../../lib/base/core/mod.ts";
 import { entryProblems } from "../../../../lib/cli/commands/machine/checks.ts";
 import type { Session } from "../../../../lib/cli/commands/machine/session.ts";
-import { setUpNamespaces } from "../../../../lib/cli/commands/machine/software.ts";
+import { planSoftware, setUpNamespaces } from "../../../../lib/cli/commands/machine/software.ts";
 import { NEEDS_BUBBLEWRAP } from "../../../support/bubblewrap.ts";
 import { inFolder } from "../../../support/in_folder.ts";
 import { FakeHost } from "./fake_host.ts";
@@ -94,4 +95,37 @@ test("an operator's own profile is neither replaced nor removed", async (host) =
   assertMatch(String((await host.step("apparmor", ["new"]))("error")), /is not Muster's: rename/);
   await host.step("disable");
   assertEquals([host.read(PROFILE), present(host, [SCRIPT, "/run/calls"])], [own, []]);
+});
+
+test("a release without the profile is refused where a node needs it to start", async (host) => {
+  restrict(host);
+  const empty = await host.inspect();
+  await host.step("apparmor", ["new"]);
+  const member = { ...await host.inspect(), cluster: "c" };
+  const session = {
+    args: { texts: () => [], rawTexts: () => [`${host.root}/package`] },
+    step: () => Promise.resolve(() => []),
+    say: () => {},
+  } as unknown as Session;
+  const choose = async (version: string) => {
+    const build = `${version}-0123456789ab`;
+    const { architecture } = empty;
+    host.write("/top/build.json", JSON.stringify({ version, build, architecture }));
+    host.write("/top/libexec/deno", "");
+    Deno.writeFileSync(`${host.root}/package`, await host.pack(build, ""));
+  };
+
+  await choose("0.8.0");
+  for (const each of [empty, member]) {
+    const error = await assertRejects(() => planSoftware(session, [each], []), ClusterError);
+    assertMatch(String(error.details?.["log"]), /0\.8\.0 has no profile.*bwrap-userns-restrict/);
+  }
+  const unaffected = [
+    { ...empty, namespaces: "allowed" as const },
+    { ...empty, cluster: "c" },
+    { ...member, settings: { ISOLATE: "false" } },
+  ];
+  assertEquals((await planSoftware(session, unaffected, [])).length, 3);
+  await choose(VERSION);
+  assertEquals((await planSoftware(session, [empty, member], [])).length, 2);
 });

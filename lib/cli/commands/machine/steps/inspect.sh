@@ -24,6 +24,7 @@ inspect_namespaces() {
   ! may_isolate >/dev/null 2>&1 || say isolates
   ! is_restricted || say apparmor
   ! has apparmor_parser || say parser
+  ! has_profile || say profile
 }
 
 step_inspect() {
