@@ -1,7 +1,7 @@
 import { ClusterError } from "../../../base/core/mod.ts";
 import { type Architecture, obtainPackage, type ServerPackage } from "../../package/mod.ts";
 import { UsageError } from "../../exit_code.ts";
-import { about, profileProblems, refuse } from "./checks.ts";
+import { about, failure, profileProblems, refuse } from "./checks.ts";
 import type { Host } from "./host.ts";
 import { SYSTEM_PACKAGES } from "./limits.ts";
 import { refuseOldPatroni } from "./patroni.ts";
@@ -27,7 +27,8 @@ const KERNEL_LIMITS: Readonly<Record<string, string>> = {
 
 /** The steps that give the node its user namespaces, in order, and what happens without each. */
 const NAMESPACE_STEPS: Readonly<Record<string, string>> = {
-  apparmor: "Without the profile, AppArmor keeps the node from running images",
+  apparmor:
+    "Without the profile, AppArmor keeps the node from running images, or even from starting",
   user_pool: "Without the user pool, the host runs everything except applications with " +
     '"users": "image"',
 };
@@ -185,7 +186,7 @@ export async function uploadBuild(session: Session, software: Software): Promise
 
 /**
  * Gives a configured host the user pool of `build`, and its AppArmor profile if the host needs one.
- * A node may work without them, so a failure only warns.
+ * A failure only warns, unless a new node could not start.
  *
  * @returns whether the running node needs a restart to use them.
  */
@@ -202,6 +203,10 @@ export async function setUpNamespaces(
       needsRestart ||= report("restart").length > 0;
     } catch (error) {
       if (!(error instanceof ClusterError) || error.code !== "FAILED") throw error;
+      if (step === "apparmor" && host.namespaces === "apparmor" && host.cluster === "") {
+        const advice = "The node cannot start without the profile. After a fix, repeat the command";
+        throw failure(`${error.message}. ${advice}`);
+      }
       session.warn(`${error.message}. ${consequence}. After a fix, run muster machine upgrade`);
     }
   }

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { assertEquals, assertMatch, assertNotMatch, assertRejects } from "@std/assert";
 import { ClusterError, VERSION } from "../../../../lib/base/core/mod.ts";
-import { entryProblems } from "../../../../lib/cli/commands/machine/checks.ts";
+import { entryProblems, failure } from "../../../../lib/cli/commands/machine/checks.ts";
 import type { Session } from "../../../../lib/cli/commands/machine/session.ts";
 import { planSoftware, setUpNamespaces } from "../../../../lib/cli/commands/machine/software.ts";
 import { NEEDS_BUBBLEWRAP } from "../../../support/bubblewrap.ts";
@@ -128,4 +128,20 @@ test("a release without the profile is refused where a node needs it to start", 
   assertEquals((await planSoftware(session, unaffected, [])).length, 3);
   await choose(VERSION);
   assertEquals((await planSoftware(session, [empty, member], [])).length, 2);
+});
+
+test("a profile that does not load stops a new node's setup only if it cannot start", async (host) => {
+  restrict(host);
+  const empty = await host.inspect();
+  const warnings: string[] = [];
+  const session = {
+    step: (_: unknown, name: string) =>
+      name === "apparmor" ? Promise.reject(failure("unknown rule")) : Promise.resolve(() => []),
+    warn: (text: string) => warnings.push(text),
+  } as unknown as Session;
+  const stop = "unknown rule. The node cannot start without the profile. After a fix, repeat";
+  await assertRejects(() => setUpNamespaces(session, empty, "new"), ClusterError, stop);
+  await setUpNamespaces(session, { ...empty, namespaces: "allowed" }, "new");
+  await setUpNamespaces(session, { ...empty, cluster: "c" }, "new");
+  assertEquals(warnings.filter((text) => text.endsWith("muster machine upgrade")).length, 2);
 });
