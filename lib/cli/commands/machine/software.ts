@@ -90,10 +90,13 @@ export async function missingPackages(
       missing.length > 0 && !host.hasApt && `it has no apt: install ${missing.join(", ")} yourself`,
     )
   ));
-  // A Patroni that an earlier command has installed must not block an upgrade of Muster.
-  const isNamed = packages.includes("patroni") && session.args.texts("install").includes("patroni");
-  const getPatroni = lacks.filter(([, missing]) => isNamed || missing.includes("patroni"));
-  await refuseOldPatroni(session, getPatroni.map(([host]) => host));
+  if (packages.includes("patroni")) {
+    // A Patroni that a member has already must not block an upgrade of Muster.
+    const isNamed = session.args.texts("install").includes("patroni");
+    const checked = lacks
+      .filter(([host, missing]) => isNamed || host.cluster === "" || missing.includes("patroni"));
+    await refuseOldPatroni(session, checked.map(([host]) => host));
+  }
   return new Map(lacks);
 }
 

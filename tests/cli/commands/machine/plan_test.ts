@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertMatch, assertThrows } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import fc from "fast-check";
 import { BlockList } from "node:net";
 import type { VolumeView } from "../../../../lib/hosting/apps/protocol/mod.ts";
@@ -18,6 +18,8 @@ import { patroniProblem } from "../../../../lib/cli/commands/machine/patroni.ts"
 import { planInit, planMachines } from "../../../../lib/cli/commands/machine/plan.ts";
 import { firewallFix } from "../../../../lib/cli/commands/machine/ports.ts";
 import { copyWarnings, volumeProblems } from "../../../../lib/cli/commands/machine/remove.ts";
+import type { Session } from "../../../../lib/cli/commands/machine/session.ts";
+import { missingPackages } from "../../../../lib/cli/commands/machine/software.ts";
 import { readReport } from "../../../../lib/cli/commands/machine/step_protocol.ts";
 import { ClusterError } from "../../../../lib/base/core/mod.ts";
 import { run } from "../../../support/cli_harness.ts";
@@ -92,6 +94,20 @@ Deno.test("an old Patroni is refused with the repository that has a safe one", (
     const policy = ["patroni:", `  Installed: ${installed}`, `  Candidate: ${candidate}`];
     assertMatch(String(patroniProblem(policy)), fix);
   }
+});
+
+Deno.test("an installed old Patroni keeps a new host out, but does not block a member", async () => {
+  const report = readReport("muster-machine policy Installed: 3.2.2-2");
+  const step = () => Promise.resolve(report);
+  const session = { args: { texts: () => [] }, step } as unknown as Session;
+  const empty = host(1, { apt: "" });
+  const error = await assertRejects(
+    () => missingPackages(session, [empty], ["patroni"]),
+    ClusterError,
+  );
+  assertMatch(String(error.details?.["log"]), /root@h1: its Patroni 3\.2\.2/);
+  assertEquals((await missingPackages(session, [empty], ["hello"])).size, 1);
+  assertEquals((await missingPackages(session, [{ ...empty, cluster: "c" }], ["patroni"])).size, 1);
 });
 
 Deno.test("a repeated init never creates a second cluster", () => {
