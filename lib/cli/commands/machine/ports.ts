@@ -4,6 +4,7 @@ import { flagOf, type Host, localAddress } from "./host.ts";
 import { PROBE_CONNECT_MS, PROBE_SECONDS } from "./limits.ts";
 import type { Machine } from "./plan.ts";
 import { inParallel, type Session } from "./session.ts";
+import type { Report } from "./step_protocol.ts";
 
 /** The ports of HTTP, which certificates need too, and HTTPS. */
 const WEB_PORTS = [80, 443];
@@ -83,17 +84,29 @@ export async function warnOfWebPorts(session: Session, hosts: readonly Host[]): 
     const reached = await Promise.all(WEB_PORTS.map((port) => accepts(hostname, port)));
     await session.step(host, "unlisten");
     const blocked = WEB_PORTS.filter((_, at) => !reached[at]);
-    const warnings = about(
-      host,
-      ...report("busy").map((port) =>
-        `port ${port} is in use: to serve a site, stop what ss -ltnp shows there`
-      ),
-      blocked.length > 0 &&
-        `this computer cannot reach TCP port ${blocked.join(" or ")} of ${hostname}: to serve a ` +
-          `site, ${firewallFix(host, blocked)}`,
-    );
-    for (const warning of warnings) session.warn(warning);
+    for (const warning of webPortWarnings(host, report, hostname, blocked)) session.warn(warning);
   });
+}
+
+/** @internal Explains the report of `listen`, and the ports of `hostname` that we did not reach. */
+export function webPortWarnings(
+  host: Host,
+  report: Report,
+  hostname: string,
+  blocked: readonly number[],
+): string[] {
+  return about(
+    host,
+    ...report("busy").map((port) =>
+      `port ${port} is in use: to serve a site, stop what ss -ltnp shows there`
+    ),
+    ...report("closed").map((port) =>
+      `cannot listen on port ${port}: to serve a site, stop any server that has it`
+    ),
+    blocked.length > 0 &&
+      `this computer cannot reach TCP port ${blocked.join(" or ")} of ${hostname}: to serve a ` +
+        `site, ${firewallFix(host, blocked)}`,
+  );
 }
 
 /** How to open a host's ports to the address `source`, or else to everybody. */

@@ -86,6 +86,11 @@ inspect_node() {
   say_file machines "$ETC/machines.json"
 }
 
+# is_busy ADDRESS PORT. A server on any one address keeps others from listening on all of them.
+is_busy() {
+  accepts "$1" "$2" || { [ "$1" = 0.0.0.0 ] && [ -n "$(ss -Hltn "sport = :$2" 2>/dev/null)" ]; }
+}
+
 # listen SECONDS ADDRESS PORT... opens the ports that are not open yet, for others to probe.
 step_listen() {
   seconds=$1 address=$2
@@ -94,7 +99,7 @@ step_listen() {
   # systemd takes a port alone for all addresses, of both IPv4 and IPv6.
   case $address in 0.0.0.0) bound= ;; *:*) bound="[$address]:" ;; *) bound=$address: ;; esac
   for port; do
-    if accepts "$address" "$port"; then
+    if is_busy "$address" "$port"; then
       say busy "$port"
       continue
     fi
