@@ -101,7 +101,7 @@ export async function checkOthers({ guest }: Setting): Promise<string> {
     assert(code !== 0, `Another user has capabilities in a sandbox, with "${prefix}"`);
   }
   await until(async () => assertMatch(await denials(guest), /profile="unpriv_bwrap"/));
-  return "other users are still restricted, and the log shows that";
+  return "other users are still restricted unless they use aa-exec, and the log shows that";
 }
 
 /** What AppArmor has denied since the first boot. */
