@@ -3,8 +3,9 @@
  *
  *     deno run -A tests/prove/apparmor.ts [--verbose] debian|restricted
  *
- * `debian` has the profiles that Debian loads. `restricted` adds what Debian has of Ubuntu's
- * restrictions, but its kernel lacks `kernel.apparmor_restrict_unprivileged_userns`.
+ * `debian` keeps only Debian's profiles for pasta, passt, BusyBox, `unix_chkpwd` and unprivileged
+ * user namespaces. `restricted` adds what Debian has of Ubuntu's restrictions, but its kernel lacks
+ * `kernel.apparmor_restrict_unprivileged_userns`. Each takes about 45 minutes of one core.
  *
  * It needs root on x86-64, `qemu-system-x86`, and what `compose.ts` needs. The commands run inside
  * the guest, whose clock is slower than ours.

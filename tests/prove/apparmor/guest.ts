@@ -24,23 +24,41 @@ const SSHD = `AuthorizedKeysFile /etc/ssh/keys
 KexAlgorithms curve25519-sha256
 UsePAM no`;
 
-/** Its root can log in to itself, and to the user `nas`, with the key that the proof uses too. */
-const PREPARE = `echo ada > etc/hostname
+const SET_UP_NETWORK = `echo ada > etc/hostname
   printf '127.0.0.1 localhost\n${ADDRESS} ada\n' > etc/hosts
-  echo '/dev/vda / ext4 defaults 0 0' > etc/fstab
-  truncate -s 0 etc/resolv.conf etc/apt/sources.list
   echo '${NETWORK}' > etc/systemd/network/lab.network
-  # The kernel prints only some of its audit messages, but journald gets all through this socket.
-  chroot . systemctl -q enable systemd-networkd systemd-journald-audit.socket
-  chroot . useradd --create-home --password '*' nas
-  # The other profiles are for programs that it lacks, and take minutes to compile.
-  find etc/apparmor.d -maxdepth 1 -type f ! -name 'usr.bin.pas*' ! -name unprivileged_userns \
-    ! -name unix-chkpwd ! -name busybox -delete
-  mkdir -p root/.ssh var/log/journal
+  chroot . systemctl -q enable systemd-networkd`;
+
+/** The lab has no route to a name server or a mirror. */
+const GO_OFFLINE = "truncate -s 0 etc/resolv.conf etc/apt/sources.list";
+
+const MOUNT_DISK = "echo '/dev/vda / ext4 defaults 0 0' > etc/fstab";
+
+/** The kernel prints only some of its audit messages, but journald gets all through this socket. */
+const KEEP_AUDIT_LOG = `mkdir -p var/log/journal
+  chroot . systemctl -q enable systemd-journald-audit.socket`;
+
+/** The other profiles are for programs that the guest lacks, and take minutes to compile. */
+const DELETE_UNUSED_PROFILES = `find etc/apparmor.d -maxdepth 1 -type f ! -name 'usr.bin.pas*' \
+  ! -name unprivileged_userns ! -name unix-chkpwd ! -name busybox -delete`;
+
+/** Its root can log in to itself, and to the user `nas`, with the key that the proof uses too. */
+const ALLOW_LOGINS = `chroot . useradd --create-home --password '*' nas
+  mkdir -p root/.ssh
   ssh-keygen -q -t ed25519 -N '' -f root/.ssh/id_ed25519
   cp root/.ssh/id_ed25519.pub etc/ssh/keys
   echo '${SSHD}' > etc/ssh/sshd_config.d/lab.conf
   echo "ada,${ADDRESS} $(cat etc/ssh/ssh_host_ed25519_key.pub)" > root/.ssh/known_hosts`;
+
+/** Runs in the guest's root directory before its first boot. */
+const PREPARE = [
+  SET_UP_NETWORK,
+  GO_OFFLINE,
+  MOUNT_DISK,
+  KEEP_AUDIT_LOG,
+  DELETE_UNUSED_PROFILES,
+  ALLOW_LOGINS,
+].join("\n");
 
 /** Builds the guest's files, unless the cache has them. It needs the network. */
 export function buildGuest(): Promise<void> {
