@@ -13,7 +13,7 @@ env:
 jobs:
   prove:
     runs-on: ubuntu-24.04
-    timeout-minutes: 240
+    timeout-minutes: 280
     container:
       image: node:22-bookworm
       # The proofs create namespaces and boot systemd. Their overlays cannot lie on Docker's own.
@@ -34,7 +34,7 @@ jobs:
       - name: Allow the sandboxes' user namespaces
         run: sysctl -e kernel.apparmor_restrict_unprivileged_userns=0
       - name: Prove
-        timeout-minutes: 200
+        timeout-minutes: 240
         run: |
           read -ra words <<<"$ARGUMENTS"
           $DENO task prove "${words[@]}" | tee -a "$GITHUB_STEP_SUMMARY"

@@ -86,6 +86,14 @@ Deno.test("an interruption or the time limit ends a proof and its children", () 
     assertEquals(await prove({}, { timeoutMs: 20 }), "failed: timed out: /it.log");
   }));
 
+Deno.test("a proof's own time limit replaces that of the short form", () =>
+  inFolder(async (folder) => {
+    const prove = proverOf(folder, 'exec sleep "$1"');
+    const proof = { runs: ["0"], short: ["5"], shortTimeoutMs: 0 };
+    assertEquals(await prove(proof, { isShort: true }), "failed: timed out: /it.log");
+    assertEquals(await prove(proof), "passed: ");
+  }));
+
 Deno.test("an exclusive proof runs alone, and the others in parallel up to the limit", async () => {
   const shared = { script: "" };
   const exclusive = { script: "", isExclusive: true } as const;

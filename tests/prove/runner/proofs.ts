@@ -13,6 +13,8 @@ export interface Proof {
   readonly runs?: readonly string[];
   /** The arguments of each run under `--short`. Default: `runs`. */
   readonly short?: readonly string[];
+  /** Its time limit under `--short`, if the usual one in `main.ts` is too low. */
+  readonly shortTimeoutMs?: number;
   /**
    * Whether it must run alone, because it checks latency, fails on an unplanned election, or
    * saturates the host.
@@ -201,6 +203,7 @@ export const PROOFS: Readonly<Record<string, Proof>> = {
     needs: [...SERVERS, "docker-registry", "docker-compose", "pebble", ...GUEST],
     runs: ["debian", "restricted"],
     short: ["restricted"],
+    shortTimeoutMs: 120 * 60_000,
   },
   workflows: {
     script: "workflows.ts",

@@ -67,7 +67,8 @@ async function runUntilFailure(
   log: string,
   options: RunOptions,
 ): Promise<string | undefined> {
-  const timeout = AbortSignal.timeout(options.timeoutMs);
+  const ownTimeoutMs = options.isShort ? proof.shortTimeoutMs : undefined;
+  const timeout = AbortSignal.timeout(ownTimeoutMs ?? options.timeoutMs);
   const signal = AbortSignal.any([options.signal, timeout]);
   const append = (line: string): void => Deno.writeTextFileSync(log, `${line}\n`, { append: true });
   Deno.writeTextFileSync(log, "");
