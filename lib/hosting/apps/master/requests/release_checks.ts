@@ -89,7 +89,7 @@ export interface Proposal extends ReleaseImages {
   readonly files?: ReleaseFiles | undefined;
   /** In a dry run: the secrets that are missing now, but will be stored before the deploy. */
   readonly assumedSecrets?: readonly string[] | undefined;
-  /** In a dry run: all names for which the project will need certificates. */
+  /** In a dry run: the names for which the rest of the project needs certificates. */
   readonly projectHosts?: readonly string[] | undefined;
   /** In a rollback of a project: the versions of secrets that take the place of the live ones. */
   readonly formerSecrets?: SecretVersions;
@@ -163,7 +163,7 @@ export class ReleaseChecks {
     checkForwarded(application, apps.values());
     checkSiteRaces(application, live, apps.values(), hosts);
     checkPrefixes(application, live, apps.values());
-    if (isDeploy) this.#checkCertificates(apps, proposal, live);
+    if (isDeploy) this.#checkCertificates(proposal, live);
     const notes = [
       ...proposal.notes ?? [],
       ...poolNotes,
@@ -289,8 +289,7 @@ export class ReleaseChecks {
   }
 
   /** Refuses a new host name that would fail every HTTPS handshake. */
-  #checkCertificates(apps: Records, proposal: Proposal, live: Application | undefined): void {
-    const { application, projectHosts } = proposal;
+  #checkCertificates({ application, projectHosts = [] }: Proposal, live?: Application): void {
     const certificates = this.#dependencies.certificates();
     if (certificates === undefined) return;
     const hosts = certifiedHosts(application);
@@ -301,15 +300,9 @@ export class ReleaseChecks {
       new ClusterError("BAD_REQUEST", `${host} would get no certificate. ${why}`);
     const obstacle = certificates.obstacle();
     if (obstacle !== undefined) throw refusal(CERTIFICATE_OBSTACLES[obstacle]);
-    const isReplaced = (app: string) =>
-      app === application.name ||
-      (projectHosts !== undefined && apps.get(app)?.project === application.project);
-    const others = certificates.views().flatMap((view) =>
-      view.apps.every(isReplaced) ? [] : view.host
-    );
-    if (new Set([...others, ...projectHosts ?? [], ...hosts]).size <= certificates.capacity()) {
-      return;
-    }
+    const others = certificates.views()
+      .flatMap(({ host, apps }) => apps.some((app) => app !== application.name) ? host : []);
+    if (new Set([...others, ...projectHosts, ...hosts]).size <= certificates.capacity()) return;
     throw refusal(`A cluster can have certificates for ${certificates.capacity()} names`);
   }
 
