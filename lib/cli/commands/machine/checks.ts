@@ -96,9 +96,11 @@ export function isolationProblems(host: Host, running: string): string[] {
 
 /** Why a node of `version` would not start on a host where it needs our AppArmor profile. */
 export function profileProblems(host: Host, version: string): string[] {
+  // Older versions isolate only if told to, as every new host is.
+  const isolates = (flagOf(host, "isolate") ?? String(host.cluster === "")) !== "false";
   // A member that runs without the profile does not depend on it.
-  const dependsOnIt = host.namespaces === "apparmor" && (host.cluster === "" || host.hasProfile) &&
-    flagOf(host, "isolate") !== "false";
+  const dependsOnIt = isolates && host.namespaces === "apparmor" &&
+    (host.cluster === "" || host.hasProfile);
   return about(
     host,
     dependsOnIt && compareVersions(version, HAS_APPARMOR_PROFILE) < 0 &&

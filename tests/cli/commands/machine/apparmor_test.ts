@@ -101,7 +101,7 @@ test("a release without the profile is refused where a node needs it to start", 
   restrict(host);
   const empty = await host.inspect();
   await host.step("apparmor", ["new"]);
-  const member = { ...await host.inspect(), cluster: "c" };
+  const member = { ...await host.inspect(), cluster: "c", settings: { ISOLATE: "true" } };
   const session = {
     args: { texts: () => [], rawTexts: () => [`${host.root}/package`] },
     step: () => Promise.resolve(() => []),
@@ -122,10 +122,11 @@ test("a release without the profile is refused where a node needs it to start", 
   }
   const unaffected = [
     { ...empty, namespaces: "allowed" as const },
-    { ...empty, cluster: "c" },
+    { ...member, hasProfile: false },
     { ...member, settings: { ISOLATE: "false" } },
+    { ...member, settings: {} },
   ];
-  assertEquals((await planSoftware(session, unaffected, [])).length, 3);
+  assertEquals((await planSoftware(session, unaffected, [])).length, 4);
   await choose(VERSION);
   assertEquals((await planSoftware(session, [empty, member], [])).length, 2);
 });
