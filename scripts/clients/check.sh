@@ -112,7 +112,7 @@ check_c() {
 check_shell() {
   # Files that are sourced have no shebang (SC2148).
   run shellcheck --severity=warning --exclude=SC2148 ./*.sh examples/*.sh ../bin/* ../deploy/*.sh \
-    ../deploy/systemd/*.sh ../examples/*/start.sh ../../tests/prove/{,runner/}*.sh \
+    ../deploy/systemd/*.sh ../examples/*/start.sh ../../tests/prove/{,runner/,support/}*.sh \
     ../../tests/clients/programs/*.sh ../../lib/cli/projects/convert/*.sh
   # These run as one script.
   local steps=../../lib/cli/commands/machine/steps

@@ -27,7 +27,7 @@ export const LAPTOP_IMAGE = cachePath(`laptop-${Deno.version.deno}`, "deno.lock"
 
 /** The files that `with_uutils.sh` has unpacked, if the proof runs under that script. */
 const UUTILS = Deno.env.get("MUSTER_PROVE_UUTILS");
-const UUTILS_IMAGE = cachePath("uutils", "tests/prove/with_uutils.sh");
+const UUTILS_IMAGE = cachePath("uutils", "tests/prove/support/with_uutils.sh");
 /** The layers of a server, from the top. */
 export const SERVER_LAYERS = UUTILS ? [UUTILS_IMAGE, SERVER_IMAGE] : [SERVER_IMAGE];
 

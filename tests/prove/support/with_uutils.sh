@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs a command, as root, with uutils in place of GNU coreutils, as on Ubuntu 26.04:
 #
-#     tests/prove/with_uutils.sh deno task prove --short standby
+#     tests/prove/support/with_uutils.sh deno task prove --short standby
 #
 # The package comes from Debian's testing suite, with the C library that it needs. Both cover /usr
 # in a private mount namespace, so nothing is installed. `machines/images.ts` gives them to the
