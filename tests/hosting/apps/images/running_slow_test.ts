@@ -277,7 +277,10 @@ Deno.test(
         await deploy("/typo", { idle });
         await assertRejects(() => deploy("/full", { idle, added: idle }), Error, "same programs");
         await deploy("/full", { idle });
-        assertEquals(readdirSync(`${host.folder}/data/volumes/wiki/data/data`), ["seed"]);
+        // A daemon without a check counts as ready after a moment, even while it is being seeded.
+        const files = () => readdirSync(`${host.folder}/data/volumes/wiki/data/data`);
+        await eventually("the volume is seeded", () => files().length > 0);
+        assertEquals(files(), ["seed"]);
         await host.muster("undeploy wiki");
       });
 
