@@ -340,7 +340,8 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
         worker.services = input.services;
         return;
       case "spawned":
-        worker.pid = input.pid;
+        worker.spawned(input.pid);
+        this.#dueAt = Math.min(this.#dueAt, worker.dueAt);
         return;
       case "ready":
         worker.takesAhead = input.takesAhead === true;

@@ -72,6 +72,8 @@ export class WorkerProcess {
   fault: string | undefined;
   #state: "starting" | "ready" | "draining" | "stopping" = "starting";
   #since: Millis;
+  /** When its process started; `Infinity` while that is prepared, as by seeding its volume. */
+  #spawnedAt: Millis = Infinity;
   #startDeadline: Millis;
   #readySince: Millis = Infinity;
   #wasHealthy = false;
@@ -238,6 +240,11 @@ export class WorkerProcess {
     this.calls.finishMs = isOverridden ? 0 : finishMs;
   }
 
+  spawned(pid: number | null): void {
+    this.pid = pid;
+    this.#spawnedAt = this.#context.now;
+  }
+
   ready(concurrency = this.concurrency): void {
     if (this.#state !== "starting") return;
     this.concurrency = Math.min(this.concurrency, concurrency);
@@ -382,13 +389,13 @@ export class WorkerProcess {
     if (this.#state !== "starting" || !this.#isSilent) return Infinity;
     const { isDevelopment, protocol } = this.#context.options;
     const isAwaited = isDevelopment === true && protocol === "plain";
-    return this.#since + (isAwaited ? DEVELOPMENT_CHECK_MS : SILENT_READY_MS);
+    return this.#spawnedAt + (isAwaited ? DEVELOPMENT_CHECK_MS : SILENT_READY_MS);
   }
 
   /** Its deadline to become ready, or to react to a call, a ping or its input. */
   get #overdueAt(): Millis {
     const { calls, silence } = this;
-    if (this.#state === "starting") return this.#startDeadline;
+    if (this.#state === "starting") return this.#isSilent ? Infinity : this.#startDeadline;
     if (this.#state !== "ready") return Infinity;
     return Math.min(
       calls.hungAt,

@@ -277,10 +277,7 @@ Deno.test(
         await deploy("/typo", { idle });
         await assertRejects(() => deploy("/full", { idle, added: idle }), Error, "same programs");
         await deploy("/full", { idle });
-        // A daemon without a check counts as ready after a moment, even while it is being seeded.
-        const files = () => readdirSync(`${host.folder}/data/volumes/wiki/data/data`);
-        await eventually("the volume is seeded", () => files().length > 0);
-        assertEquals(files(), ["seed"]);
+        assertEquals(readdirSync(`${host.folder}/data/volumes/wiki/data/data`), ["seed"]);
         await host.muster("undeploy wiki");
       });
 

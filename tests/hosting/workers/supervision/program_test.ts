@@ -15,6 +15,20 @@ Deno.test("a program says which process each worker is, and sets no timer while 
   assertEquals(program.nextDeadline(), undefined);
 });
 
+Deno.test("a daemon is not ready while its start is prepared, however long that takes", () => {
+  const program = new Program({ ...OPTIONS, protocol: "none" }, { next: () => 0.5 });
+  const stateAt = (now: number) => {
+    program.handle(now, { type: "tick" });
+    return program.view(now).workers[0]?.state;
+  };
+  const seeded = 2 * OPTIONS.startTimeoutMs;
+  program.handle(0, { type: "start" });
+  assertEquals([stateAt(seeded - 1_000), stateAt(seeded)], ["starting", "starting"]);
+  program.handle(seeded, { type: "spawned", worker: 1, pid: 4_711 });
+  assertEquals(program.nextDeadline(), seeded + 200);
+  assertEquals([stateAt(seeded + 199), stateAt(seeded + 200)], ["starting", "ready"]);
+});
+
 /** What becomes of a worker that may have 100 bytes. */
 const FATES = { 0: "kept", 100: "kept", 101: "replaced", 150: "replaced", 151: "killed" };
 

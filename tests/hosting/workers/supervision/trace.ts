@@ -74,8 +74,12 @@ class Player {
 
   #give(input: Input): void {
     const time = this.#now.toFixed(0).padStart(8);
-    for (const effect of this.#machine.handle(this.#now, input)) {
-      this.#told.push(`${time} ${describeEffect(effect)}`);
+    const effects = [...this.#machine.handle(this.#now, input)];
+    for (const effect of effects) this.#told.push(`${time} ${describeEffect(effect)}`);
+    for (const effect of effects) {
+      if (effect.type === "spawn") {
+        this.#give({ type: "spawned", worker: effect.worker, pid: null });
+      }
     }
   }
 
