@@ -172,3 +172,15 @@ await test("the layers that a power cut has left are removed", async (node) => {
   await node.isolate();
   await eventually("the removal", () => namesIn(roots).length === 0);
 });
+
+await test("a sandbox that is killed as it starts leaves no layer", async (node) => {
+  const roots = `${node.folder}/data/muster.isolation/roots`;
+  for (let attempt = 0; attempt < 10; attempt++) {
+    await eventually("the removal", () => namesIn(roots).length === 0);
+    const worker = node.spawn("exec sleep 601");
+    // The keeper starts about a millisecond after the directory exists, so this must not yield.
+    const endAt = performance.now() + 5_000;
+    while (namesIn(roots).length === 0 && performance.now() < endAt);
+    await worker[Symbol.asyncDispose]();
+  }
+});

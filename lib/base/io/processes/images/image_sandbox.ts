@@ -210,13 +210,14 @@ export class ImageSandbox {
     const pasta = created && pastaScript(created, forwards, this.#host.facts.uid === "0");
     const remove = `${removeCommand(pool)} "$MUSTER_SCRATCH"`;
     return {
+      // The first `setsid` does not fork, so the keeper has left our group before the layer fills.
       MUSTER_PREPARE: `set -e
 umask 022
 mkdir -p -m 700 "$MUSTER_SCRATCH"
 cd "$MUSTER_SCRATCH"
 mkfifo alive
 exec 6<>alive
-setsid --fork sh -c 'eval "$MUSTER_KEEP"' muster-keeper $$ <alive >/dev/null 6>&-
+setsid setsid --fork sh -c 'eval "$MUSTER_KEEP"' muster-keeper $$ <alive >/dev/null 6>&-
 exec ${enterCommand(network, pool)} sh -c 'eval "$MUSTER_ENTER"' "$0" "$@"`,
       // The removal is tried twice, since the sandbox's last processes may still be writing.
       MUSTER_KEEP: `cd /

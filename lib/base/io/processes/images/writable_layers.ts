@@ -72,11 +72,15 @@ export class WritableLayers {
   }
 
   /**
-   * Stops counting a layer. On a full disk it also waits for the sandbox's scripts to remove the
-   * layer, since the next process needs the space.
+   * Stops counting a layer whose sandbox has ended. On a full disk it also waits for the sandbox's
+   * scripts to remove the layer, since the next process needs the space.
    */
   async release(layer: WritableLayer): Promise<void> {
     this.#layers.delete(layer);
+    // A sandbox that was killed before its keeper started leaves the directory and its FIFO.
+    for (const path of [`${layer.scratch}/alive`, layer.scratch]) {
+      await Deno.remove(path).catch(() => {});
+    }
     const clock = new SystemClock();
     const endAt = clock.now() + REMOVAL.ms;
     while (!layer.isInMemory && this.#isDiskFull() && clock.now() < endAt) {
