@@ -148,7 +148,9 @@ export class CertificateStore {
     if ((await this.#table.read()).account !== undefined) return 0;
     const key = await this.#newKey();
     const capacity = this.capacity();
-    const rows = certificates.slice(0, capacity).map(({ host, key: own, ...fields }): HostRow => ({
+    // Only names in use are renewed, so theirs expire last.
+    const kept = certificates.toSorted((a, b) => b.notAfter - a.notAfter).slice(0, capacity);
+    const rows = kept.map(({ host, key: own, ...fields }): HostRow => ({
       host,
       attempts: 0,
       certificate: { ...fields, sealed: this.#keys.encrypt(key, own, host) },

@@ -322,8 +322,13 @@ Deno.test("a full table of certificates is restored, re-encrypted and moved to a
     notAfter: 90 * DAY,
     issuedAt: 1,
   }));
-  const omitted = await new World().store.import({ settings: SETTINGS, certificates });
-  assertEquals(omitted, 900);
+  const small = new World();
+  const renewed = certificates.map((each, at) => ({
+    ...each,
+    notAfter: (at < 900 ? 1 : 90) * DAY,
+  }));
+  assertEquals(await small.store.import({ settings: SETTINGS, certificates: renewed }), 900);
+  assertEquals((await small.store.export())?.certificates, renewed.slice(900));
   world.capacity = CERTIFIED_NAMES;
   assertEquals(await world.store.import({ settings: SETTINGS, certificates }), 0);
   const failing = { ...world.table.rows.values().next().value!, attempts: 3, error: "refused" };
