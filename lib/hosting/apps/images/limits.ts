@@ -19,7 +19,7 @@ export const PULL_POLL_MS = 250;
 export const UNSIZED_PULL_ROOM_BYTES = 1_073_741_824;
 /** Milliseconds without a byte after which a pull fails: skopeo retries a 429 for 30 s. */
 export const PULL_SILENCE_MS = 90_000;
-/** Milliseconds for checking a tag with HEAD: three requests, after which skopeo can still do it. */
+/** Milliseconds for checking a tag with HEAD: three requests. After that, skopeo does it. */
 export const TAG_CHECK_MS = 5_000;
 /** Milliseconds that a download may take: enough for the largest allowed image at 20 Mbit/s. */
 export const PULL_MS = 3_600_000;

@@ -3,8 +3,8 @@
  * `node:24` to a manifest, and downloads the layers that the application lacks on this member.
  *
  * Docker Hub's quota counts each GET of a manifest, and each run of skopeo makes one. So an image
- * that is known needs no run, and a new one needs two: one for the index, and one that downloads the
- * platform's manifest, the configuration and the layers together.
+ * that is known needs no run, and a new one needs two: one for the index, and one that downloads
+ * the platform's manifest, the configuration and the layers together.
  */
 import { ClusterError, type Processes, sleep } from "../../../base/core/mod.ts";
 import type { ImageReference } from "../config/mod.ts";
@@ -130,7 +130,8 @@ class Pull {
     // Either nothing is downloaded yet, or a layer that was skipped as stored has proved corrupt.
     const absent = missing.filter(([hash]) => !this.#isDownloaded(hash));
     if (absent.length > 0) {
-      const skipped = layers.filter(([hash]) => !new Map(absent).has(hash));
+      const wanted = new Map(absent);
+      const skipped = layers.filter(([hash]) => !wanted.has(hash));
       await this.#download(manifest.digest, skipped, layerBytes(absent));
     }
     const config = this.#downloaded(manifest.config) ??
@@ -157,7 +158,7 @@ class Pull {
     return this.#withWatchdog(0, () => this.#skopeo.manifest(digest));
   }
 
-  /** Takes what it can of these layers from the siblings, and returns those that are still needed. */
+  /** Takes what it can of these layers from the siblings, and returns the others. */
   async #missingOf(layers: readonly Layer[]): Promise<Layer[]> {
     const { files, app, siblings } = this.#setting;
     if (siblings.length > 0) await files.reuseLayers(app, layers, siblings);
