@@ -25,7 +25,8 @@ download() {
     -o "Dir::State::Lists=$apt/lists" -o "Dir::State::status=$apt/status"
   )
   apt-get "${options[@]}" update
-  apt-get "${options[@]}" install -y --download-only --no-install-recommends rust-coreutils
+  # An older `openssl` crashes with the libcrypto that uutils brings.
+  apt-get "${options[@]}" install -y --download-only --no-install-recommends rust-coreutils openssl
 }
 
 if [ ! -d $layer ]; then
