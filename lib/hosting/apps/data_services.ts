@@ -1,6 +1,7 @@
 /**
- * Declares the system services that carry images, volumes and standbys between members. Every node
- * loads this file, and the code that serves them loads on use.
+ * Declares the services that carry images, volumes and standbys between members. Every node loads
+ * this file, and their handlers load on use. A volume's *holder* is the member that has it, a
+ * *marker* identifies a copy on disk, and a *round* is one incremental transfer of its files.
  */
 import type { NodeId } from "../../base/core/mod.ts";
 import {

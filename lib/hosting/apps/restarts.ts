@@ -88,7 +88,7 @@ export function keptPrograms(from?: PinnedRelease, to?: PinnedRelease): string[]
   }).map(({ plan }) => plan.name);
 }
 
-/** The kept programs whose `on` is unchanged. They need no trial when they start again. */
+/** The kept programs whose `on` is unchanged. A rollout need not check again that they work. */
 export function provenPrograms(from?: PinnedRelease, to?: PinnedRelease): string[] {
   const tagsOf = (pinned: PinnedRelease | undefined, name: string) =>
     (pinned?.release.application.programs[name]?.["on"] ?? {}) as Json;

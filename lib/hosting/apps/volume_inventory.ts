@@ -1,7 +1,7 @@
-/** What a member reports of its volumes' directories. */
+/** What a member reports to the master about the directories that it has for volumes. */
 import type { VolumeRecord } from "./records.ts";
 
-/** What a directory says about itself. */
+/** Says which volume a directory is. `epoch` grows with each move, and so exposes an old copy. */
 export type Marker = Pick<VolumeRecord, "id" | "epoch" | "hasImageUsers">;
 
 /** Names a volume. With `source`, it is in that directory, and not in the data directory. */

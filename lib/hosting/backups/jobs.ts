@@ -1,4 +1,4 @@
-/** The jobs that the master gives to the members that may vote. */
+/** The backup and restore jobs that the master gives to the members that may vote. */
 import {
   array,
   boolean,
@@ -49,7 +49,7 @@ const JOBS = {
     }),
     reply: reply<SavedReleases>(),
   },
-  /** Fetches them. Only the first release must be there. */
+  /** Fetches releases from a snapshot. Only the first must be in it. */
   "fetch-release": {
     request: openObject({
       access,

@@ -1,3 +1,4 @@
+/** What a procedure needs from its caller, which is a command or the master's work on a project. */
 import type { Clock, Json, Millis, NodeId } from "../../base/core/mod.ts";
 import type { OutgoingRequest } from "../../base/rpc/mod.ts";
 import type { MemberProgram } from "../../messaging/client/surveys/mod.ts";

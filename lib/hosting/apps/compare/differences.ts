@@ -1,4 +1,7 @@
-/** Compares the listings of two copies. A path has one character per byte, and starts with `./`. */
+/**
+ * Says which files of another copy the live volume lacks, and which of those are safe to fetch, by
+ * merging their sorted listings. A path has one character per byte, and starts with `./`.
+ */
 import { Buffer } from "node:buffer";
 import { badRequest, isWithin } from "../../../base/core/mod.ts";
 import type { Difference } from "../protocol/mod.ts";

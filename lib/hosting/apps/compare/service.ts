@@ -1,3 +1,7 @@
+/**
+ * Serves `muster volume compare`. The *holder*, the member with the live volume, compares that with
+ * another copy on any member. It reports the differences, and can fetch the missing files.
+ */
 import { Buffer } from "node:buffer";
 import { badRequest, ClusterError, type NodeId, type Processes } from "../../../base/core/mod.ts";
 import type { RequestOf } from "../../../base/core/shapes/mod.ts";

@@ -1,4 +1,4 @@
-/** The tools that touch the files. Deno itself cannot name a file that is not UTF-8. */
+/** The shell tools of `muster volume compare`. Deno itself cannot name a file that is not UTF-8. */
 import { Buffer } from "node:buffer";
 import { ClusterError, messageOf } from "../../../base/core/mod.ts";
 import { runInDirectory, type ToolSetting, type ToolStreams } from "../volumes/mod.ts";

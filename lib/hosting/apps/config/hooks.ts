@@ -1,4 +1,4 @@
-/** An application's `install`, `build` and `migrate`, and the variables that they get. */
+/** An application's *hooks*, the commands that a deploy runs, and the variables that they get. */
 import { posix } from "node:path";
 import { firstNames, isJsonObject } from "../../../base/core/mod.ts";
 import { commandWords, portVariablesOf } from "../../workers/configuration/mod.ts";
@@ -60,8 +60,8 @@ export function hookVariables(application: Application): HookVariables {
 }
 
 /**
- * Those of `env` that a hook gets. Before the build, two variables that are meant for run time would
- * make npm skip the build's tools, and make Node.js load modules that are not there yet.
+ * Those of `env` that a hook gets. Before the build, two variables that are meant for run time
+ * would make npm skip the build's tools, and Node.js load modules that are not there yet.
  */
 export function variablesFor(
   hook: typeof HOOKS[number],

@@ -1,6 +1,7 @@
 /**
- * Tells a member what has changed since its last report. A *stamp* lists a digest of each thing
- * that the member has. The member only returns it, so a new master can go on from another's.
+ * Builds the master's reply to a member's poll: those of its *assignments* (what it should run of
+ * one application) that have changed. A *stamp* lists a digest of each thing that the member has.
+ * The member only sends it back with its next poll, so a new master can go on from another's.
  */
 import { createHash } from "node:crypto";
 import { type NodeId, utf8Bytes } from "../../../base/core/mod.ts";

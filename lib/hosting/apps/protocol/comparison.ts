@@ -1,4 +1,4 @@
-/** The services of `muster volume compare`. Both are streams. */
+/** The streams of `muster volume compare`. The *holder* is the member with the live volume. */
 import { type NodeId, shellWord } from "../../../base/core/mod.ts";
 import {
   array,

@@ -1,3 +1,4 @@
+/** The format of a *marker*: the file that says which volume a directory is, and of which epoch. */
 import { VOLUME_SHAPES } from "../data_services.ts";
 import { type Marker, markerOf } from "./rules.ts";
 

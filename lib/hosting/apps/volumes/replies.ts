@@ -1,4 +1,4 @@
-/** Validates the replies that may come from a member that is not trusted. */
+/** Validates the replies about volumes, which may come from a member that is not trusted. */
 import {
   array,
   boolean,

@@ -1,4 +1,8 @@
-/** Checks that one backup can bring back several applications together. It changes nothing. */
+/**
+ * Plans the restore of a project: checks that one backup (a *run*, with a *part* for each volume)
+ * can bring back all its applications. The volumes of `apps` return to their snapshots, and the
+ * database `servers` *replay* their WAL archives up to the run's beginning. It changes nothing.
+ */
 import { type AppRecord, redirectOf, releaseOf } from "../../apps/mod.ts";
 import { ClusterError, messageOf } from "../../../base/core/mod.ts";
 import { type BackupRequest, exactTime, type TaskResults } from "../protocol/mod.ts";
@@ -44,7 +48,7 @@ export async function planRestore(
   checkNoMoveSince(run, [...apps, ...servers], [...all.values()]);
   const needed = used.filter(({ leftOut }) => leftOut === undefined)
     .map(({ app, name }) => volumePart(app, name));
-  // An operator who names a backup gets its torn volumes too.
+  // An operator who names a backup also gets volumes that are torn (not of one moment).
   const parts = [...new Set([...needed, ...run.missed.filter(ownVolume)])];
   if (!choice.id || !parts.every((part) => run.parts.has(part))) {
     checkComplete(run, candidates, parts);

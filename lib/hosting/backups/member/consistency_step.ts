@@ -1,4 +1,7 @@
-/** Runs one mode of the program in `consistency/`, and answers its questions. */
+/**
+ * Runs the subprocess in `consistency/`, which copies the files that change during a backup and
+ * merges them after a restore. Answers its questions, such as a request to pause the programs.
+ */
 import type { Accepting } from "../../apps/agent/mod.ts";
 import { ownProgram } from "../../apps/volumes/mod.ts";
 import { formatAge, onAbort, type ProgramStart } from "../../../base/core/mod.ts";

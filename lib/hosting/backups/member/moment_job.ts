@@ -1,4 +1,8 @@
-/** Backs up the files of an application's volumes as of one moment: see `consistency/mod.ts`. */
+/**
+ * Backs up an application's volumes as of one moment, or else reports them as *torn*. restic reads
+ * each while the programs run (the *bulk* snapshot). `consistency/` then copies what has changed,
+ * pausing them if it must, and restic stores that too (the *overlay*).
+ */
 import { isCopyOf } from "../../apps/volumes/mod.ts";
 import type { ProcessPause } from "../../../base/core/mod.ts";
 import type { Job, JobResult } from "../jobs.ts";
@@ -135,7 +139,7 @@ export class MomentJob {
     return isCopyOf(volume, found?.marker);
   }
 
-  /** The pool's root can also read a volume with one user. */
+  /** If any volume has an image's users, the step runs as their root, which can read all. */
   #stepIn(volumes: readonly Pick<Read, "home" | "volume">[]): StepSetting {
     return {
       ...this.#setting,

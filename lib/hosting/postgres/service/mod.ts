@@ -1,5 +1,14 @@
 /**
- * Makes the server stand in for the official PostgreSQL image of a Compose service.
+ * Makes the server stand in for a *service*: an entry of a Compose file that uses the official
+ * PostgreSQL image. A project's deploy runs `admin.py service COMMAND`:
+ *
+ * - `describe` prints the major version, and the user, database and phase of the setup.
+ * - `initialize` sets up an empty server as the image would, with the init scripts.
+ * - `receive` prepares it for the data of the service's old container instead.
+ * - `update` declares the data complete, sets the password, and adds what is missing.
+ * - `settings` applies the file's PostgreSQL settings.
+ *
+ * A call that completes the data replies `isJustComplete: true`, and the master starts a backup.
  *
  * | owns                                      | file          |
  * | ----------------------------------------- | ------------- |

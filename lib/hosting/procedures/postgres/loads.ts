@@ -1,4 +1,7 @@
-/** Checks and runs the load of a database, whose script is `lib/hosting/postgres/loading`. */
+/**
+ * A *load* fills a database from a dump or another server, as in an import or a restore. Call
+ * `checkLoad`, and then `loadDatabase`. Both run the script `lib/hosting/postgres/loading`.
+ */
 import {
   ClusterError,
   type JsonObject,

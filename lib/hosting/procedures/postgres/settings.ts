@@ -1,3 +1,4 @@
+/** Reports a change of a database server's settings, for `muster postgres set` and for deploys. */
 import type { Database } from "../databases.ts";
 import type { Session } from "../session.ts";
 

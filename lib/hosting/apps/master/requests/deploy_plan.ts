@@ -1,3 +1,4 @@
+/** The master's answer to `plan`, the dry run that precedes a deploy. */
 import type { SecretVersions } from "../../../secrets/mod.ts";
 import { needsIsolation } from "../../config/mod.ts";
 import { certifiedHosts } from "../../../routes/mod.ts";
@@ -87,6 +88,7 @@ export async function planDeploy(
   };
 }
 
+/** The programs that the deploy would not restart. */
 function keptBy(
   checks: ReleaseChecks,
   proposal: Proposal,
@@ -95,7 +97,7 @@ function keptBy(
 ): string[] {
   const { before, files } = proposal;
   if (files === undefined) return [];
-  // No secret has the version 0.
+  // No secret has the version 0, so these count as changed.
   const secrets = { ...versions, ...Object.fromEntries(changedSecrets.map((name) => [name, 0])) };
   const release = { ...proposal, files, ...checks.sharedDirectory(proposal, secrets) };
   return keptPrograms(pinnedOf(before, before.live), { release, secrets });

@@ -1,3 +1,4 @@
+/** Turns a `plan` or `deploy` request into a *proposal*: the validated release that it asks for. */
 import { ClusterError, type JsonObject, messageOf } from "../../../../base/core/mod.ts";
 import type { ClusterVersion } from "../../../../cluster/state/mod.ts";
 import {
@@ -65,7 +66,7 @@ export async function proposalOf(
   };
 }
 
-/** Refuses the syntax of other tools. Compose's conversion gives each file a project and an image. */
+/** Refuses the syntax of other tools, except in a file from Compose (with a project and image). */
 function checkSyntax(given: JsonObject, written: Application): void {
   if (written.project !== undefined && written.image !== undefined) return;
   try {

@@ -1,4 +1,8 @@
-/** The requests that let a database server replace a program (see `redirects.ts`), or end that. */
+/**
+ * The master's requests about a *redirect*, by which a database server replaces a project's program
+ * (see `apps/redirects.ts`). A deploy pauses that `old` application and its *clients*, gets a
+ * *stamp* of their state from `plan`, copies the data, and calls `commit` with that stamp.
+ */
 import { ClusterError } from "../../../../base/core/mod.ts";
 import { heldError } from "../../../../cluster/state/mod.ts";
 import { privatePortsOf, publishedPortsOf } from "../../config/mod.ts";

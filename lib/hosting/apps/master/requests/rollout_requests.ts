@@ -22,7 +22,10 @@ import type { Operator } from "./operator.ts";
 import { findDeployed, type Records } from "./find_app.ts";
 import { proposalOf } from "./proposal.ts";
 
-/** Serves the requests that start, cancel or follow a rollout. */
+/**
+ * Serves the requests that start, cancel or follow a *rollout*: an application's switch to another
+ * release, or to none. They only write it into the application's record, and the `Driver` runs it.
+ */
 export class RolloutRequests {
   readonly #dependencies: MasterDependencies;
   readonly #driver: Driver;

@@ -1,6 +1,9 @@
 /**
- * Holds an application's responses until its standby has the files, in the phases that
- * `../rules/holder_sync.ts` decides. A *round* is one transfer of the changes to the standby.
+ * Output commit, for a standby with `wait`: the *holder* (the member with the volumes) holds each
+ * response until a *round* (one transfer of the changes) has reached the standby. If rounds fail or
+ * are late, the phase goes from `in-sync` to `leaving`, and to `behind` once the master has
+ * recorded that. Responses then wait only for the local disk, until quick rounds lead through
+ * `holding` to `in-sync` again. `../rules/holder_sync.ts` decides the phases.
  */
 import { ClusterError, firstWords, type Millis } from "../../../../base/core/mod.ts";
 import { type Application, standbyOptionsOf } from "../../config/mod.ts";
@@ -68,7 +71,7 @@ export class ResponseGate {
     this.#reportSoon = reportSoon;
   }
 
-  /** See `MemberStandbys.awaitStandby`. */
+  /** Resolves when a response may go to its client: see `MemberStandbys.awaitStandby`. */
   async pass(): Promise<void> {
     const { node: { ports: { clock } }, over } = this.#context;
     if (over.aborted) throw this.#refusal();
@@ -138,8 +141,8 @@ export class ResponseGate {
   }
 
   /**
-   * Without a round, the holder has the only copy of a write, which a power cut must not take. The
-   * feed of changes cannot name the files, since it runs only for a standby that answers.
+   * Syncs the local disk, which without a round has the only copy of a write. It cannot sync single
+   * files, since changes are tracked only for a standby that answers.
    */
   #flush(): Promise<void> {
     const { app, volumes: { disk } } = this.#context;

@@ -7,7 +7,8 @@ import {
 } from "../limits.ts";
 
 /**
- * When the next *round* (a copy of the volumes to their standby) is due, unless one is asked for.
+ * Tells `outgoing_rounds.ts` when to send the next *round* (a copy of the volumes' changes to their
+ * standby): at a regular interval, or soon after a change, but with a rest after a costly round.
  */
 export class RoundSchedule {
   /** When a round is due even if nothing has changed. */
@@ -17,7 +18,6 @@ export class RoundSchedule {
   #changedAt: Millis = Infinity;
   #lastDurationMs: Millis = 0;
 
-  /** When a round is due. */
   get dueAt(): Millis {
     return Math.min(this.regularAt, Math.max(this.#restedAt, this.#changedAt + ROUND_DELAY_MS));
   }

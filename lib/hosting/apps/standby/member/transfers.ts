@@ -1,5 +1,6 @@
 /**
- * The two members' parts in a move, whose target is a temporary standby: see `../rounds/`.
+ * The source's and the target's parts in moving a volume. The target gets the files in *rounds*
+ * (incremental copies, as for a standby), for a *grant*: a random id that the master passes on.
  * Each part lasts as long as the master's stream to it, and leaves nothing behind if that fails.
  * The master ends a stream's input to call for that member's last step.
  */

@@ -56,7 +56,7 @@ export class Captures {
     this.#clock = clock;
   }
 
-  /** Makes passes until the round is one moment, or without a fence until they gain no more. */
+  /** Makes passes until one moment is reached. Without `order.fence`, nothing can be paused. */
   async capture(order: RoundOrder, passes: Passes): Promise<SentRound> {
     for (let attempt = 0; attempt < CAPTURE_ATTEMPTS; attempt++) {
       const round = await this.#attempt(order, passes);
@@ -72,6 +72,7 @@ export class Captures {
       const startedAt = this.#clock.now();
       const { isMoment, readMs, round } = await this.#pass(passes, false);
       if (isMoment) return round;
+      // A pass is futile unless it takes at most half as long as the one before.
       if (readMs > lastMs / 2) futileMs += this.#clock.now() - startedAt;
       lastMs = readMs;
       if (futileMs < FUTILE_PASSES_MS) continue;
@@ -92,7 +93,7 @@ export class Captures {
     return { ...report, round };
   }
 
-  /** The last pass has rehearsed the pause. Each failure halves the trust in that. */
+  /** `percent` is the last pass's time, relative to the pause. Failures lower the threshold. */
   #isWorthPausing(percent: number): boolean {
     if (this.#clock.now() >= this.#retryAt) return percent <= HOPEFUL_PASS_PERCENT;
     return percent <= FITTING_PASS_PERCENT / 2 ** (this.#failures - 1);

@@ -1,6 +1,7 @@
 /**
- * Serves one round of a holder that runs 0.8.0, which changes a draft with rsync. Only a rolling
- * upgrade needs this file and `previous_standby.ts`.
+ * The standby's side of one *round* (an update of its copy of the volumes) from a *holder* that
+ * runs 0.8.0. That changes a *draft* of the next copy with rsync, and then commits it. Only a
+ * rolling upgrade needs this file and `previous_standby.ts`.
  */
 import { Buffer } from "node:buffer";
 import { sleep } from "../../../../base/core/mod.ts";

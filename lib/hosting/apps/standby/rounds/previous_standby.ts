@@ -1,6 +1,7 @@
 /**
- * Sends one round to a standby that runs 0.8.0, which takes no patches: rsync sends the files that
- * those name. Only a rolling upgrade needs this file and `previous_holder.ts`.
+ * Sends one *round* (an update of its copy of the volumes) to a standby that runs 0.8.0. That takes
+ * no *patches* (changed blocks), so rsync sends the files that those name, into a *draft* of its
+ * next copy. Only a rolling upgrade needs this file and `previous_holder.ts`.
  */
 import { ClusterError, type Json } from "../../../../base/core/mod.ts";
 import type { Channel, Commit } from "./channel.ts";

@@ -1,4 +1,7 @@
-/** Runs the program in `program/`, and calls its `Reader` or `Writer`. */
+/**
+ * Starts and calls the subprocess in `program/`, which copies volumes: its `Reader` on the *holder*
+ * (the member with the volumes), or its `Writer` on the standby.
+ */
 import { ownProgram } from "../../volumes/mod.ts";
 import { ROUND_STALL_MS } from "./limits.ts";
 import {

@@ -1,7 +1,8 @@
 /**
- * The standby's end of one stream of *rounds* (copies of the volumes). Their patches go through the
- * journal into the complete round. Those of a first round, and of one that may destroy data, go to
- * a draft instead.
+ * The standby's end of one stream of *rounds* (atomic updates of its copy of the volumes) from
+ * their *holder*. `store.ts` creates it. A round's patches go through a journal into the current
+ * copy, the *tree*. Those of a first round, and of one that may destroy data, go to a *draft*
+ * instead: the next tree, which replaces the current one at the commit.
  */
 import { Buffer } from "node:buffer";
 import type { Channel, Commit, Request } from "./channel.ts";

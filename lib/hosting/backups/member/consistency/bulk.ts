@@ -1,6 +1,7 @@
 /**
- * Says which entries of a volume restic has stored as they are now. The snapshot's own listing
- * decides, since restic misses the files of a directory that is renamed while it reads.
+ * Tells `stage.ts` which entries of a volume are still as restic has stored them in the *bulk*, the
+ * snapshot that it read while the programs ran. The snapshot's own listing decides, since restic
+ * misses the files of a directory that is renamed while it reads.
  */
 import { isUndecodable, linesOf, readJson, settledTest } from "./files.ts";
 import type { Before } from "./survey.ts";
@@ -9,7 +10,7 @@ import type { Before } from "./survey.ts";
 export class Bulk {
   /** The fingerprint of each entry, by its path in the volume. */
   readonly entries = new Map<string, string>();
-  /** Whether an entry cannot have changed since before that read without a new version. */
+  /** Whether any write to an entry since that read began is sure to show in its times. */
   readonly isSettled: (info: Deno.FileInfo) => boolean;
   readonly #directories: ReadonlyMap<string, number>;
   #undecodable: ReadonlySet<string> | undefined;

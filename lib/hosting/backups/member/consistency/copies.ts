@@ -1,4 +1,8 @@
-/** Keeps the copy of a changing file up to date, by writing only the blocks that differ. */
+/**
+ * Keeps a local copy of a file that changes during a backup, by writing only the blocks that
+ * differ. `stage.ts` updates it while the programs run, and again while they are paused. To shorten
+ * that pause, it may only `append`, and verify the skipped part after the programs have resumed.
+ */
 import { Buffer } from "node:buffer";
 import { ifExists, inodeOf, versionOf } from "./files.ts";
 import { COMPARED_BLOCK_BYTES } from "./limits.ts";
@@ -13,7 +17,7 @@ export class Copy {
   /** The disk space that has been set aside for it. */
   reservedBytes = 0;
   #size = 0;
-  /** The version of the original that it is known to equal. */
+  /** The `versionOf` (inode, size and times) of the original that it is known to equal. */
   #version: string | undefined;
   /** Whether the original has been seen to change other than at its end. */
   #isRewritten = false;
@@ -28,9 +32,12 @@ export class Copy {
     return this.#version === versionOf(info);
   }
 
-  /** Makes it equal to the original. Returns whether it already was. */
+  /**
+   * Makes it equal to the original, and returns whether it already was. `isSettled` says that any
+   * further write will change the original's version, so that `isCurrent` may rely on that.
+   */
   update(original: string, info: Deno.FileInfo, isSettled: boolean): boolean {
-    const isSame = this.#compare(original, info, 0, info.size);
+    const isSame = this.#copyRange(original, info, 0, info.size);
     this.#version = isSettled && isSame !== undefined ? versionOf(info) : undefined;
     return isSame === true;
   }
@@ -43,12 +50,12 @@ export class Copy {
     const end = this.#size - this.#size % COMPARED_BLOCK_BYTES;
     if (this.#isRewritten || end === 0 || info.size < this.#size) return undefined;
     this.#version = undefined;
-    const isCopied = this.#compare(original, info, end, info.size) !== undefined;
-    return () => isCopied && this.#compare(original, info, 0, end) === true;
+    const isCopied = this.#copyRange(original, info, end, info.size) !== undefined;
+    return () => isCopied && this.#copyRange(original, info, 0, end) === true;
   }
 
-  /** Updates a range. Returns whether it was the same, or `undefined` if the original has gone. */
-  #compare(original: string, info: Deno.FileInfo, from: number, to: number): boolean | undefined {
+  /** Returns whether the range was already equal, or `undefined` if the original has gone. */
+  #copyRange(original: string, info: Deno.FileInfo, from: number, to: number): boolean | undefined {
     using source = ifExists(() => Deno.openSync(original));
     if (source === undefined || inodeOf(source.statSync()) !== inodeOf(info)) return undefined;
     using copy = Deno.openSync(this.path, { read: true, write: true });

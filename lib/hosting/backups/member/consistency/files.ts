@@ -19,9 +19,9 @@ export interface ReadStart {
 }
 
 /**
- * Returns a test for whether any write to a file during or after a read shows in its version. Only
- * the first write to a mapped page does, and a later mapping still has that ahead of it. A ctime in
- * the future is from before the clock was set back.
+ * Returns a test for whether a file is *settled*: any write during or after the read changes its
+ * `versionOf`. One with a recent ctime is not, nor is a mapped one, since only the first write to a
+ * mapped page sets the ctime. A ctime in the future is from before the clock was set back.
  */
 export function settledTest({ since, mapped }: ReadStart): (info: Deno.FileInfo) => boolean {
   const inodes = new Set(mapped.map(Number));

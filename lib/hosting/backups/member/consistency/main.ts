@@ -1,6 +1,6 @@
 /**
- * The entry point of the subprocess, with a mode as its first argument. It prints lines of JSON:
- * questions, which the node answers with a line on standard input, and at last `{report}`.
+ * The entry point of the subprocess that makes a volume's backup consistent (see `mod.ts`). It
+ * prints JSON lines: questions, which the node answers on standard input, and at last `{report}`.
  */
 import { linesOf } from "./files.ts";
 import { merge } from "./merge.ts";

@@ -1,6 +1,7 @@
 /**
- * The last step of restoring a volume, which moves the overlay in `copies/` into `data/`. No
- * program uses the directory yet, so nothing changes concurrently.
+ * The last step of restoring a volume. `data/` has what restic read while the programs ran, and
+ * `copies/` the *overlay*: the files that changed meanwhile. This moves the second into the first.
+ * No program uses the directory yet, so nothing changes concurrently.
  */
 import { dirname, join } from "node:path";
 import { entriesIn, headerOf, keepAttributes, keepOwner, readJson, statOf } from "./files.ts";

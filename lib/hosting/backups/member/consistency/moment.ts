@@ -1,7 +1,8 @@
 /**
- * Brings the stages of an application's volumes to one moment. Either a pass finds nothing changed
- * since the one before, or it runs while the programs are paused. The passes before a pause do most
- * of the copying, which keeps it short.
+ * Brings a backup to one moment, after restic has read the volumes. Each *pass* copies what has
+ * changed since into a volume's *stage*, which becomes the *overlay* that a restore puts on top.
+ * Either a pass finds nothing changed, or it runs while the programs are paused. Earlier passes
+ * keep that pause short. If neither works, a *tear* names the file to blame.
  */
 import { settledTest } from "./files.ts";
 import { BACKUP_PAUSE_MS, PAUSES, QUICK_PAUSE_MS, REHEARSALS } from "./limits.ts";
@@ -74,7 +75,7 @@ class MomentSearch {
     return isRight ? "moment" : "busy";
   }
 
-  /** Makes a pass while the programs run. Files that have settled meanwhile need no further one. */
+  /** Makes a pass while the programs run. For `takesShortcuts`, see `Pass.checks`. */
   #catchUp(takesShortcuts = false): Pass {
     return this.#pass(
       takesShortcuts,

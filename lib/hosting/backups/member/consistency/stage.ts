@@ -1,4 +1,8 @@
-/** Stages what a volume's bulk lacks, in *passes* over the volume, and makes the overlay of it. */
+/**
+ * Makes up for what has changed in a volume since restic read it into a snapshot, the *bulk*. Each
+ * *pass*, which `moment.ts` runs, *stages* (copies locally) the entries that the bulk lacks. The
+ * last pass becomes the *overlay*, which a restore puts on top of the bulk.
+ */
 import { basename, dirname } from "node:path";
 import { Bulk, comparable } from "./bulk.ts";
 import { Copy } from "./copies.ts";
@@ -29,7 +33,7 @@ export interface Tear {
 
 /** One pass over all volumes of an application. */
 export interface Pass {
-  /** See `settledTest`. */
+  /** Whether any further write to a file is sure to show in its times: see `settledTest`. */
   readonly isSettled: (info: Deno.FileInfo) => boolean;
   /**
    * If set, the pass takes shortcuts: it skips unchanged files and the start of growing ones. For

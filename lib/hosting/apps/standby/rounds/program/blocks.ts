@@ -1,4 +1,4 @@
-/** Finds the blocks of a file that the standby lacks. */
+/** Finds the blocks of a file that the standby's copy lacks, so that `pass.ts` sends only those. */
 import { Buffer } from "node:buffer";
 import type { OpenFile, Status } from "./libc.ts";
 import {

@@ -1,7 +1,8 @@
 /**
- * The feed of changes: which paths of the volumes may differ from the standby's. A new or moved
- * directory is marked as a whole, and is watched when it is next read, before it is listed. So
- * nothing in it is missed, and an event that still has its old path only causes a needless look.
+ * Watches volumes with inotify, and *marks* the paths that may differ from the standby's copy.
+ * `Reader` takes the marks in each *pass*. A *round* of passes is one update of the standby.
+ * A new or moved directory is marked as a whole, and is watched when it is next read, before it is
+ * listed. So nothing in it is missed, and an event with its old path only causes a needless look.
  */
 import { Buffer } from "node:buffer";
 import { type Child, childrenOf, Inotify } from "./libc.ts";
@@ -36,9 +37,7 @@ const [CREATE, DELETE, OVERFLOW, IGNORED, IS_DIRECTORY] = [
 const [ONLY_DIRECTORY, DO_NOT_FOLLOW] = [0x1000000, 0x2000000];
 const NAME_EVENTS = CREATE | DELETE | MOVED_FROM | MOVED_TO;
 const MASK = MODIFY | ATTRIB | CLOSE_WRITE | NAME_EVENTS | ONLY_DIRECTORY | DO_NOT_FOLLOW;
-/**
- * LevelDB, RocksDB and Kafka keep their data in files like `000003.log`, which are no such logs.
- */
+/** Names of logs. Not `000003.log`, in which LevelDB, RocksDB and Kafka keep their data. */
 const LOG = /^(?!\d+\.log$).*\.log$/s;
 
 /** Whether a directory above a path is marked as a whole. */
@@ -61,13 +60,11 @@ export function checkLength(path: string): void {
   throw new Error(`${problem}: shorten or delete it`);
 }
 
-/** Watches volumes. */
+/** The feed of changes. A path starts with its volume's name. */
 export class Feed {
-  /** See `PassReport.gap`. It is never cleared. */
+  /** Set once it has missed changes: see `PassReport.gap`. It is never cleared. */
   gap: PassReport["gap"];
-  /**
-   * The marks beyond which it gives up. Those from a comparison raise it: a retry finds them too.
-   */
+  /** With more marks, it reports an overflow. Each mark from rsync's comparison raises this. */
   maxMarks: number = MARKED_PATHS;
   /** The files that a writer has closed. It may have written them through a mapping. */
   readonly closed: Set<string> = new Set();

@@ -1,13 +1,14 @@
 /**
- * The standby's redo log. A *record* is the patches of one round, and then a commit frame with
- * their CRC. A round is durable once its record is, so the tree is synced only now and then.
+ * The standby's redo log, which `Writer` keeps. A *record* is the patches of one *round* (an atomic
+ * update of the standby's copy), and then a commit frame with their CRC. A round is durable once
+ * its record is, so the copied files (the *tree*) are synced only now and then.
  */
 import { crc32 } from "node:zlib";
 import { OpenFile, remove, withSource } from "./libc.ts";
 import { JOURNAL_BYTES, PIECE_BYTES } from "./limits.ts";
 import { encodeHead, type Frame, frameSplitter, type Patch } from "./messages.ts";
 
-/** Their names start with a dot, so that sweeping the store leaves them alone. */
+/** Their names start with a dot, so that `sweep` in `../draft.ts` leaves them alone. */
 const [CURRENT, PREVIOUS] = [".journal", ".journal-previous"];
 
 /** Each frame but a commit has a piece of the stream of patches as its data. */
@@ -16,7 +17,7 @@ type Entry = { readonly crc?: number; readonly round?: unknown };
 /** Takes a patch. */
 export type Apply = (frame: Frame<Patch>) => Promise<void> | void;
 
-/** Makes everything on the store's disk durable. */
+/** Syncs the file system of the working directory, or with `false` only that directory. */
 export async function syncStore(isWholeDisk = true): Promise<void> {
   using directory = OpenFile.read(".");
   await directory?.sync(isWholeDisk);

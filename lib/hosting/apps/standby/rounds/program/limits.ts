@@ -1,4 +1,4 @@
-/** The bounds of the program that reads and writes the files of rounds. */
+/** The limits of the subprocess that copies volumes from their *holder* to its standby. */
 
 /** Bytes of a path: Linux takes 4,096, and the tools add a prefix and a temporary name. */
 export const ROUND_PATH_BYTES = 3_800;

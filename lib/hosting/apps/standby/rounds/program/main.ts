@@ -1,6 +1,6 @@
 /**
- * The entry point of the program. Each frame on its standard input calls a method of its `Reader`
- * or `Writer`, and gets a reply on its standard output, in order.
+ * The entry point of the subprocess that copies volumes to a standby. Each frame on its standard
+ * input calls a method of its `Reader` or `Writer`, and gets a reply on its output, in order.
  */
 import { encodeFrame, frameSplitter } from "./messages.ts";
 import { Reader } from "./reader.ts";
@@ -35,7 +35,7 @@ export async function main([role, options = ""]: readonly string[]): Promise<nev
         );
       }
     }
-    // The holder must wait while the standby's disk is behind.
+    // Backpressure: the sending member must wait while the standby's disk is behind.
     if (!isReader) await last;
   }
   Deno.exit(0);

@@ -1,6 +1,7 @@
 /**
- * What the program exchanges with its node, and what it stores in the standby's journal. A path
- * starts with a volume's name, and has one character for each byte, since it need not be UTF-8.
+ * The messages of the subprocess that copies volumes to a standby, which its journal stores too. A
+ * *round* is one atomic update of that copy, made in *passes* over the changes. A path starts with
+ * a volume's name, and has one character for each byte, since it need not be UTF-8.
  */
 import { Buffer } from "node:buffer";
 import { SHOWN_PATH_CHARACTERS } from "./limits.ts";

@@ -1,7 +1,11 @@
 /**
- * The program that reads and writes the files of rounds: a `Reader` on the holder, and a `Writer`
- * on the standby. It runs in a sandbox, since applications control the files' names and links, and
- * only a process in the user pool can read those of an image's users.
+ * The subprocess that copies volumes from their *holder* (the member that runs the application) to
+ * its standby: a `Reader` on the first and a `Writer` on the second, started by
+ * `../program_process.ts`. A *round* brings the standby up to date, with *patches* (changes of one
+ * path) from one or more *passes* over the paths that the inotify *feed* has reported.
+ *
+ * It runs in a sandbox, since applications control the files' names and links, and the files of an
+ * image's users can be read only in a user namespace with the host's subordinate user IDs.
  *
  *     volumes ─► feed ─► pass ─► patches ─► both nodes ─► journal ─► tree
  *
@@ -44,7 +48,7 @@ export async function runRoundProgram(args: readonly string[]): Promise<never> {
   return await (await import("./main.ts")).main(args);
 }
 
-/** Its source. */
+/** The program's source. Each module must come after those that it imports. */
 export const ROUND_PROGRAM: OwnProgram = {
   argument: "internal-rounds",
   modules: {

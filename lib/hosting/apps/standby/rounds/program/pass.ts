@@ -1,4 +1,14 @@
-/** One pass over the marked paths of the volumes, which turns them into patches. */
+/**
+ * One *pass*: reads the changed paths of the volumes, and emits the *patches* that bring the
+ * standby's copy up to date. `Reader` runs one or more per *round* (an update that the standby
+ * commits as a whole). A path's *mark* says how much of it to read. From lowest to highest:
+ *
+ *     SUSPECT   may have been written without an event: sent only if its contents differ
+ *     LOGGED    a log was written: if it has only grown, only its end is read
+ *     CHANGED   the entry has changed, or is new or gone
+ *     REPLACED  it and the paths below it, which it *covers*, are removed and sent as NEW
+ *     NEW       the standby has nothing there: sent whole, with everything below it
+ */
 import { type BlockHasher, type KnownBlocks, readBlocks, type SentFiles } from "./blocks.ts";
 import {
   addMark,
@@ -23,9 +33,9 @@ export interface PassContext {
   readonly hasher: BlockHasher;
   /** The paths that have patches in this round, which the standby has not applied yet. */
   readonly patched: Marks;
-  /** The logs of which only the end was read. */
+  /** The logs of which only the end was read, until `Reader.verifyLogs` has them read whole. */
   readonly unverified: Set<string>;
-  /** Likewise the growing files in this round, which compares the rest before it ends. */
+  /** Other growing files of which only the end was read: see `Reader.confirmGrowth`. */
   readonly assumed: Set<string>;
   emit(patch: Patch, data?: Uint8Array): Promise<void> | void;
   askHashes(path: string): Promise<BlockHashes | null>;
@@ -34,8 +44,9 @@ export interface PassContext {
   keepForSync(path: string, file: OpenFile | undefined): void;
 }
 
-/** The marks that are not the feed's: a file is sent only if its contents differ, or as new. */
-const [SUSPECT, NEW] = [0, REPLACED + 1];
+/** Two marks that only a pass uses, below and above those of the feed (`feed.ts`). */
+const SUSPECT = 0;
+const NEW = REPLACED + 1;
 
 /** Sends the patches for some paths. The files may change meanwhile: the feed then marks them. */
 export class Pass {
@@ -136,6 +147,11 @@ export class Pass {
     await this.#finishDirectory(path, status);
   }
 
+  /**
+   * Sends the blocks that differ from the standby's, or all if those are not known. Of a log or a
+   * growing file, it skips the blocks before `first`. A `SUSPECT` with known blocks gets no patch
+   * until one differs, which `hasBegun` tracks.
+   */
   async #sendFile(path: string, mark: number): Promise<void> {
     const { feed, sent, silent, hasher, emit, announce, keepForSync } = this.#context;
     const { unverified, assumed } = this.#context;
@@ -182,9 +198,7 @@ export class Pass {
     return hashes === null ? undefined : new Map(hashes);
   }
 
-  /**
-   * How many blocks of a file need no reading: it has grown, and its first and last are the same.
-   */
+  /** How many leading blocks to skip, if the file seems to have been only appended to. */
   async #unchangedBlocks(
     path: string,
     file: OpenFile,
@@ -219,7 +233,11 @@ export class Pass {
     for (const [path, others] of found) await this.#sendLink(path, others);
   }
 
-  /** Sends the first patch of a path. The round has marked the top of what is `NEW`. */
+  /**
+   * Sends the first patch of a path, and notes it in `patched`, from which a failed round is marked
+   * again. So `SUSPECT` is raised to the feed's lowest mark. `NEW` needs no entry: `run` has noted
+   * the path, or a directory above it, as `REPLACED`.
+   */
   async #begin(patch: Patch, mark: number = CHANGED): Promise<void> {
     const { feed, sent, patched, emit } = this.#context;
     this.hasPatches = true;

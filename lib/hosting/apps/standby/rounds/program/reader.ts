@@ -1,6 +1,9 @@
 /**
- * The holder's side of the program. A round is a series of passes, each of which sends what has
- * changed since the one before. Once nothing changes during a pass, the patches give one moment.
+ * Reads the volumes on the member that runs the application, and emits *patches* for its standby.
+ * The node calls it through `main.ts`. A *round* is a series of *passes*, each of which sends the
+ * paths that the feed (`feed.ts`) has *marked* as changed since the one before. Once nothing
+ * changes during a pass, the patches give the files of one moment. The calls of a round are `pass`
+ * (repeated), `confirmGrowth`, `flush` and `sync`, and then `end`.
  */
 import { Buffer } from "node:buffer";
 import { BlockHasher, SentFiles } from "./blocks.ts";
@@ -17,7 +20,7 @@ import {
 import { Pass, type PassContext } from "./pass.ts";
 import { type MappingScan, SilentWrites } from "./silent_writes.ts";
 
-/** Serves the holder's node. It calls one method at a time, apart from `answer` and `interrupt`. */
+/** The node calls one method at a time, apart from `answer` and `interrupt`. */
 export class Reader {
   readonly #tell: (event: ProgramEvent, data?: Uint8Array) => Promise<void>;
   readonly #context: PassContext;

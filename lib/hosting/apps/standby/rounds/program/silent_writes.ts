@@ -1,6 +1,7 @@
 /**
- * Finds the files that may have changed without an event: those that are written through a memory
- * mapping, or by Linux's asynchronous I/O, as MySQL does. Their contents have to be compared.
+ * Finds the files that may have changed without an inotify event: those that are written through a
+ * memory mapping, or by Linux's asynchronous I/O, as MySQL does. `Reader` compares these *suspects*
+ * with what it has sent to the standby. To *mark* a file in the feed is to have it sent.
  */
 import type { SentFiles } from "./blocks.ts";
 import { CHANGED, type Feed } from "./feed.ts";

@@ -1,4 +1,9 @@
-/** Applies patches to the standby's files. It never follows a symbolic link among them. */
+/**
+ * Applies *patches* (changes of one path, from the member that has the volumes) to a *tree*: a
+ * numbered directory with the standby's copy of each volume. `Writer` calls it, in the *store*, the
+ * directory that contains the trees. A new tree starts as hard links to the files of the one
+ * before, so a file with several links is never written in place. No write follows a symbolic link.
+ */
 import { Buffer } from "node:buffer";
 import { type BlockHasher, readBlocks } from "./blocks.ts";
 import {
@@ -19,6 +24,8 @@ import { type BlockHashes, type Frame, parentOf, type Patch, volumeOf } from "./
 const COPY = "copy";
 /** The size of the smallest hole on common file systems. */
 const PAGE_BYTES = 4_096;
+/** Matches an empty, `.` or `..` component, a NUL, or a character that does not fit one byte. */
+const UNSAFE_PATH = /\/\.{0,2}(\/|$)|\0|[\u0100-\uffff]/;
 
 /** Which tree to write. */
 export type TreeOptions = {
@@ -28,10 +35,13 @@ export type TreeOptions = {
   readonly hasImageUsers: boolean;
 };
 
-/** A directory with a copy of each volume. */
+/** One tree. The `block` patches of a file must directly follow its `file` patch. */
 export class Tree implements Disposable {
   readonly #options: TreeOptions;
-  /** The directory that was last made ready for changes of its entries. */
+  /**
+   * The directory that `#prepare` last made writable. It and all above it are real directories: a
+   * patch that could replace one of them first prepares its own parent, which changes this.
+   */
   #ready: string | undefined;
   /** The file that takes the next blocks. */
   #file: OpenFile | undefined;
@@ -103,7 +113,7 @@ export class Tree implements Disposable {
 
   #locate(path: string): string {
     const { tree, volumes } = this.#options;
-    if (volumes.includes(volumeOf(path)) && !/\/\.{0,2}(\/|$)|\0|[\u0100-\uffff]/.test(path)) {
+    if (volumes.includes(volumeOf(path)) && !UNSAFE_PATH.test(path)) {
       return `${tree}/${path}`;
     }
     throw new Error("the holder has sent a path outside the volumes");
@@ -137,8 +147,8 @@ export class Tree implements Disposable {
 
   #setAttributes(place: string, patch: Patch & { op: "attributes" }): void {
     const { path } = patch;
-    const isChecked = path === this.#ready || parentOf(path) === this.#ready;
-    const { type } = (isChecked ? statusOf(place) : this.#statusOf(path)) ?? {};
+    const hasRealParents = path === this.#ready || parentOf(path) === this.#ready;
+    const { type } = (hasRealParents ? statusOf(place) : this.#statusOf(path)) ?? {};
     if (type === undefined) return;
     if (path === this.#ready) this.#ready = undefined;
     // A change of owner clears setuid, so it comes first.
@@ -147,7 +157,7 @@ export class Tree implements Disposable {
     setTime(place, patch);
   }
 
-  /** A target that a program has replaced during the round is sent again, with all its names. */
+  /** Skips a target that is gone or a directory by now: later patches send all its names again. */
   #link(target: string, place: string): void {
     const { type = "directory" } = this.#statusOf(target) ?? {};
     if (type !== "directory") withSource("link", this.#locate(target), place);

@@ -1,6 +1,8 @@
 /**
- * The standby's side of the program. It applies patches to the complete round through the journal,
- * or else straight to a draft. It works in the store's directory.
+ * Applies the *patches* (changes of one path) that a standby receives. `../receiver.ts` calls it.
+ * The patches of one *round* form a *record* in the journal, and reach the current copy (the
+ * *tree*) only when that is committed. A first round, or one that may destroy data, goes straight
+ * to a *draft* instead: a second tree, which the node then makes the current one.
  */
 import { BlockHasher } from "./blocks.ts";
 import { type Apply, Journal, replay, syncStore } from "./journal.ts";
@@ -8,7 +10,7 @@ import { EMPTIED_FILES, ROUTINE_EMPTYINGS } from "./limits.ts";
 import { type BlockHashes, frameSplitter, type Patch, volumeOf } from "./messages.ts";
 import { Tree, type TreeOptions } from "./tree.ts";
 
-/** Serves the standby's node, which calls one method at a time. */
+/** The node calls one method at a time. */
 export class Writer {
   readonly #split = frameSplitter<Patch>();
   readonly #apply: Apply = (patch) => this.#tree.apply(patch);
@@ -25,7 +27,7 @@ export class Writer {
     this.#tree = new Tree(options);
   }
 
-  /** Has later patches go to a complete round, through a new journal. */
+  /** Has later patches go to the current tree, through a new journal. */
   async openJournal(options: TreeOptions): Promise<void> {
     this.#tree = new Tree(options);
     this.#journal = new Journal();
@@ -62,6 +64,7 @@ export class Writer {
   async commit(round: unknown): Promise<boolean> {
     for (const [volume, paths] of Map.groupBy(this.#lost, ([path]) => volumeOf(path))) {
       const lost = paths.reduce((sum, [, files]) => sum + files, 0);
+      // A small loss must leave one file, and a large one half of them.
       const enough = lost < EMPTIED_FILES ? lost + 1 : 2 * lost;
       const emptyings = this.#emptyings.get(volume) ?? 0;
       if (lost < EMPTIED_FILES && emptyings >= ROUTINE_EMPTYINGS) continue;
