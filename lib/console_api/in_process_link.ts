@@ -37,10 +37,10 @@ export function inProcessDial(
 }
 
 /**
- * One end of a link without a socket, which passes carried values on as they are.
+ * One end of a link without a socket, between the HTTP API (the *gateway*) and its node.
  *
- * The node's end takes requests for a slice of each turn, so the gateway may have to wait for room.
- * The gateway's end takes all messages in the next turn, so the node never waits.
+ * Only the node's end has a `clock`. It delivers for `DELIVERY_SLICE_MS` in each turn of the event
+ * loop, so the gateway may have to wait. The gateway's end takes all, so the node never waits.
  */
 class InProcessLink implements Link {
   readonly mode = "frames";

@@ -15,8 +15,8 @@ export function hasUnverifiedTags(tags: readonly string[]): boolean {
 export const PREVIOUS_MANIFEST_FORMAT = 3;
 
 /**
- * Set for a member of 0.8.0, which lacks the job `save-moment`. Its volumes do not count as torn,
- * or a restore would prefer older backups that were made in the same way.
+ * A backup's note for a member of 0.8.0, which lacks the job `save-moment`. Its volumes do not
+ * count as *torn* (not from one moment), or a restore would prefer older backups of the same kind.
  */
 export function noteOnOldMember(
   member: { readonly name: string; readonly tags: Readonly<Record<string, string>> } | undefined,

@@ -32,7 +32,7 @@ interface Scanned {
   readonly root: LargeValue;
 }
 
-/** A value to carry, and the keys and indexes that lead to it from the frame's root. */
+/** A value to *carry* (pass on unparsed), and the keys and indexes that lead to it in the frame. */
 interface Cut {
   readonly value: LargeValue;
   readonly steps: readonly (string | number)[];
@@ -41,9 +41,9 @@ interface Cut {
 /**
  * Parses a frame, and leaves its large values as `EncodedJson` where the receiver asks for that.
  *
- * Only a frame that is canonical as a whole, or becomes so in `respelledJson`, has values cut out.
- * It has one reading, without repeated keys or other spellings of a key, so a value cannot pass for
- * part of its envelope. Any other frame is parsed by `parseMessages`, which also words all errors.
+ * Values are cut out only if the whole frame is *canonical* (spelled as `JSON.stringify` would), or
+ * becomes so in `respelledJson`. It then has no repeated or disguised keys, so a value cannot pass
+ * for part of its envelope. `parseMessages` parses any other frame, and words all errors.
  *
  * It yields between steps of a few milliseconds. `payload` must not change until it returns.
  */

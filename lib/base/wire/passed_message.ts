@@ -18,8 +18,8 @@ import { BYTES_PER_UNIT, checkFrameSize } from "./frame_encoder.ts";
 import { parseFromNode } from "./message_parser.ts";
 
 /**
- * A message on its way within one process. It has a frame's limits and arrives as a frame would,
- * but its carried values are not checked again.
+ * A message on an in-process link. It has a frame's limits and arrives as a frame would, but its
+ * *carried* values (large ones that stay unparsed, as `EncodedJson`) are not checked again.
  */
 export class PassedMessage {
   readonly #pieces: string | JsonPieces;

@@ -52,8 +52,8 @@ export async function chooseFolder(
 }
 
 /**
- * A default directory does not take away the default `--clusterip`, as `--data` does. Only a node
- * that may have created its cluster stops asking there, since another may have started there since.
+ * Lets a node in a default directory join `DEFAULT_JOIN`, which one with `--data` does not. A
+ * restarted node that may have created its cluster is exempt: another may be at that address now.
  */
 export function withDefaultJoin(options: NodeOptions, isNew: boolean): NodeOptions {
   if (!isNew && options.makeMasterOnError === true) return options;

@@ -67,9 +67,7 @@ export class FormerMembers implements JoinAnswerSection {
     return former === undefined ? {} : { former };
   }
 
-  /**
-   * Reads that record. A secured cluster ignores its removals, since any member could invent some.
-   */
+  /** Reads that record. A secured cluster ignores its removals, which any member could invent. */
   readJoinAnswer({ former }: Readonly<Record<string, unknown>>): void {
     this.#read(former, !this.#membership.isSecured);
   }

@@ -41,7 +41,7 @@ export class Exclusions {
   readonly #needed: readonly string[];
   readonly #exceptions: Patterns;
   /** The paths up to the first wildcard of the `!` lines. */
-  readonly #routes: readonly string[];
+  readonly #exceptionPrefixes: readonly string[];
 
   /** Reads git's files as they are needed, and once. */
   constructor(newPatterns: NewPatterns, options: ExclusionOptions) {
@@ -53,7 +53,7 @@ export class Exclusions {
       (lines.length > 0 && lines.length === exceptions.length);
     this.#git = new GitIgnores(files, newPatterns, directory);
     this.#exceptions = newPatterns([...needed.lines, ...exceptions]);
-    this.#routes = exceptions.map((line) => line.replace(/^\/|[*?[].*|\s+$/g, ""));
+    this.#exceptionPrefixes = exceptions.map((line) => line.replace(/^\/|[*?[].*|\s+$/g, ""));
     // A virtual environment works only where it was made.
     const isPortable = (top: string) => files.info(`${directory}/${top}/pyvenv.cfg`) === undefined;
     const code = needed.code.flatMap((path) => {
@@ -70,7 +70,7 @@ export class Exclusions {
   isGitIgnored(path: string, isDirectory: boolean): boolean {
     return this.#git.has(path, isDirectory) &&
       !this.#needed.some((each) => isWithin(path, each) || isWithin(each, path)) &&
-      !this.#routes.some((each) => each.startsWith(`${path}/`)) &&
+      !this.#exceptionPrefixes.some((each) => each.startsWith(`${path}/`)) &&
       !this.#exceptions.match(path, isDirectory);
   }
 }

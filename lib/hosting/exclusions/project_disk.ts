@@ -9,7 +9,7 @@ export interface ProjectDisk {
   readWhole(path: string, limitBytes: number): Uint8Array;
 }
 
-/** This machine's files, for the proxy, which has no ports. It never asks for a permission. */
+/** The real disk, for the proxy, which has no `FileSystem`. It never prompts for a permission. */
 export const PROJECT_DISK: ProjectDisk = {
   info(path) {
     if (Deno.permissions.querySync({ name: "read", path }).state !== "granted") return undefined;

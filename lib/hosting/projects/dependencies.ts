@@ -8,13 +8,13 @@ import type { Secrets } from "../secrets/mod.ts";
 
 /** The parts with a project's data, which only a secured cluster has. */
 export interface ProjectData {
-  /** They describe the servers of `replicated` services. */
+  /** Stores the settings of the PostgreSQL servers of `replicated` services. */
   readonly secrets: Secrets;
-  /** They restore volumes, and replay archives. */
+  /** Restores volumes, and replays the WAL archives of databases. */
   readonly backups: Backups;
 }
 
-/** The parts that operations build on. */
+/** The node's components that a project's deploy, rollback or restore (an *operation*) uses. */
 export interface ProjectDependencies {
   readonly consensus: Leadership;
   readonly state: SharedState;

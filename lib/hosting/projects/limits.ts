@@ -22,7 +22,7 @@ export const STEP_RETRY_MS = 120_000;
 export const FIRST_RETRY_MS = 1_000;
 /** Milliseconds of the longest such pause. An attempt may download a backup. */
 export const LONGEST_RETRY_MS = 60_000;
-/** Milliseconds between two looks at who still runs a paused application: the site is down. */
+/** Milliseconds between checks that a paused application has stopped: the site is down. */
 export const PAUSE_CHECK_MS = 250;
 /** Milliseconds for the programs of a paused application to stop: beyond usual grace periods. */
 export const PAUSE_WAIT_MS = 600_000;

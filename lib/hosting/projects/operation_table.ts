@@ -1,3 +1,4 @@
+/** The replicated table of *operations*: the deploys, rollbacks and restores of whole projects. */
 import { isInteger, isJsonObject, utf8Bytes } from "../../base/core/mod.ts";
 import {
   bad,
@@ -25,7 +26,7 @@ export interface OperationRecord extends Omit<OperationView, "activity"> {
   /** Whether that request's token lacked `admin`. Its rollouts are then held to their grants. */
   readonly isRestricted: boolean;
   readonly steps: readonly StepRecord[];
-  /** The order to store at its end. */
+  /** For each application, those that start before it. Its record gets them at the end. */
   readonly needs: Readonly<Record<string, readonly string[]>>;
 }
 
@@ -102,7 +103,7 @@ export class OperationTable implements ReplicatedTable {
     return { type: "done", changed: true };
   }
 
-  /** After the state has gone back, a step could repeat what has long been done. */
+  /** Called after a restore of the cluster's state, when a step could repeat what is long done. */
   advanced(): void {
     this.operations.clear();
   }

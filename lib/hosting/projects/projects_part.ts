@@ -44,7 +44,10 @@ const MASTER_SERVICE = singleService("muster.projects-master", { from: "member" 
   reply: reply<OperationView | null>(),
 });
 
-/** Operations on one node. The master's code loads with the first of them. */
+/**
+ * The node's component for *operations*: the deploys, rollbacks and restores of whole projects. Any
+ * member checks a request's rights and relays it to the master, whose code loads on first use.
+ */
 export class Projects implements Part {
   /** The part's name. */
   readonly name = "projects";
@@ -53,7 +56,7 @@ export class Projects implements Part {
     ...PROJECTS_SERVICE.offer((request, call: ServedCall) => this.#relay(request, call)),
     ...MASTER_SERVICE.offer(async ({ request, ...operator }, { from, signal }: ServedCall) => {
       // A member that may not vote is not believed about its client's rights.
-      const mayVote = this.#below.consensus.electorate.mayVote(from as NodeId);
+      const mayVote = this.#dependencies.consensus.electorate.mayVote(from as NodeId);
       if (!mayVote && request.op !== "follow") {
         throw new ClusterError("FORBIDDEN", "Ask a member that may vote");
       }
@@ -66,7 +69,7 @@ export class Projects implements Part {
     }),
   };
   readonly #node: NodeContext;
-  readonly #below: ProjectDependencies;
+  readonly #dependencies: ProjectDependencies;
   readonly #table: AgreedTable<OperationTable, OperationCommand>;
   readonly #master: MasterRole<Operations>;
 
@@ -74,7 +77,7 @@ export class Projects implements Part {
   constructor(node: NodeContext, below: ProjectDependencies) {
     const { consensus, state } = below;
     this.#node = node;
-    this.#below = below;
+    this.#dependencies = below;
     this.#table = state.table(OPERATION_TABLE);
     this.#master = new MasterRole(consensus, async (over) => {
       const { Operations } = await import("./master/mod.ts");
@@ -115,7 +118,7 @@ export class Projects implements Part {
   async #relay(request: ProjectRequest, call: ServedCall): Promise<OperationView | null> {
     const { rights, principal = null } = call;
     const mayChange = ({ type, app }: StepView) => rights?.allows(needOfStep(type, app)) !== false;
-    await this.#below.version.require(9, "A command on a project");
+    await this.#dependencies.version.require(9, "A command on a project");
     if (request.op === "cancel") {
       const { project, number } = request;
       const view = await this.#askMaster({ op: "follow", project, number }, call);
@@ -139,11 +142,12 @@ export class Projects implements Part {
     request: ProjectRequest,
     { rights, principal, signal }: ServedCall,
   ): Promise<OperationView | null> {
-    const { leaderCalls } = this.#below.state;
+    const { leaderCalls } = this.#dependencies.state;
     const waitMs = request.op === "follow" ? request.waitMs ?? 0 : 0;
     return MASTER_SERVICE.call(
       { request, principal: principal ?? null, isRestricted: lacksAdmin(rights), waitMs },
-      (service, body) => leaderCalls.call(service, body, MASTER_CALL_MS, signal, true),
+      (service, body) =>
+        leaderCalls.call(service, body, MASTER_CALL_MS, signal, /* isRepeatable */ true),
     );
   }
 }

@@ -1,4 +1,4 @@
-/** What a web program's `http` options claim, in the form in which claims are compared. */
+/** The host names and path prefix of a web program, normalized so that they can be compared. */
 
 /** The host names that it serves or redirects, in lower case; empty if it serves any. */
 export function siteHosts(

@@ -1,6 +1,8 @@
 /**
- * Declares `muster.serving`, for operators, `muster.orders`, for members that have missed one of
- * their orders, and `muster.direct`, for calls that skip the node.
+ * Declares the requests and rights of three services, which `workers.ts` serves. `muster.serving`
+ * takes an operator's *orders*: start, stop, restart or reload a program. With `muster.orders`,
+ * members catch up on orders that they have missed. `muster.direct` grants *tickets*: short-lived
+ * permits for a client to call a worker over a Unix socket, without the node in between.
  */
 import {
   ClusterError,
@@ -130,7 +132,10 @@ const callService = [{
 
 /** Grants tickets for the direct path: see `scripts/spec/direct-calls.md`. */
 export const DIRECT_SERVICE = tableService("muster.direct", { from: "anyone" }, {
-  /** A refused ticket is the reply `null`. Only `true` turns an option on. */
+  /**
+   * Replies `null` to refuse. With `resends: true`, the client promises to resend a call that a
+   * dying worker has left unread. `mailbox: true` asks for shared memory instead of the socket.
+   */
   ticket: {
     request: openObject({ service: name, socket }, { resends: unchecked(), mailbox: unchecked() }),
     reply: reply<Json>(),
@@ -162,9 +167,14 @@ export function checkScope(programs: ProgramLookup, request: Target): void {
   throw new ClusterError("FORBIDDEN", `"${name}" is not part of the application ${app}`);
 }
 
-/** The name must show the application too, so that a deploy token cannot probe others' names. */
+/**
+ * The application whose deploy right is enough for a request, if any. The name must start with
+ * `APP/`, so that a deploy token cannot probe others' names.
+ */
 function scopeOf({ op, app, program, group }: Target): Scope | undefined {
   const isGroup = group !== undefined;
+  // Only the name that the handler acts on may give a scope. `ps` uses none. Given both, orders use
+  // `group`, but `logs` and `scale` use `program`. And `logs` without that reads all programs.
   if (op === "ps" || (isGroup && (program !== undefined || op === "logs"))) return undefined;
   const name = group ?? program;
   const isScoped = typeof app === "string" && name?.startsWith(`${app}/`);

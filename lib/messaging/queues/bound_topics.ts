@@ -46,8 +46,9 @@ interface Refresh {
 }
 
 /**
- * This member's copy of the patterns that queues are bound to. It lets events that no queue wants
- * pass without the engine, and so without a quorum. In doubt, a topic counts as bound.
+ * This member's cache of the topic patterns that queues are *bound* to: a matching event becomes a
+ * job. It lets other events be published without asking the queues' storage (the *engine*), and so
+ * without a quorum. In doubt, a topic counts as bound.
  */
 export class BoundTopics {
   /** What other members call. */
@@ -77,7 +78,7 @@ export class BoundTopics {
     return this.#patterns.size > 0;
   }
 
-  /** What events are waiting for just now. */
+  /** The wait that `learning` has started, if it is still in progress. This starts none. */
   get learned(): Promise<void> | undefined {
     return this.#learning;
   }
@@ -102,7 +103,7 @@ export class BoundTopics {
     if (this.#known() === undefined) this.#startRefresh();
   }
 
-  /** What events have to wait for, if the copy is old. Those that wait resume in order. */
+  /** Refreshes an old copy, and returns what events must await. They resume in order. */
   learning(): Promise<void> | undefined {
     if (this.#learning !== undefined) return this.#learning;
     const ageMs = this.#node.ports.clock.now() - this.#confirmedAt;
@@ -150,6 +151,7 @@ export class BoundTopics {
     const { clock } = this.#node.ports;
     const changes = this.#changes;
     const askedAt = clock.now();
+    // Publishing no events changes nothing, and returns the bound patterns.
     const { topics = [] } = await this.#sources.engine.execute({ op: "publish", events: [] }, {
       timeoutMs: CALL_TIMEOUT_MS,
     });

@@ -27,7 +27,10 @@ import { verdictOf } from "./verdict.ts";
 
 const WORST_FIRST: readonly Severity[] = ["critical", "warning", "advice"];
 
-/** Works out a cluster's health. It is the same wherever the same snapshot is assessed. */
+/**
+ * Works out a cluster's health from a snapshot, without I/O. Each rule yields *symptoms*. A symptom
+ * that no other one explains is a *root* cause, and the rest are listed as its effects.
+ */
 export function assess(snapshot: Snapshot): Health {
   const symptoms = symptomsOf(snapshot);
   const roots = rootsOf(symptoms, snapshot);

@@ -33,9 +33,7 @@ import type { ChannelsReport, Report, Snapshot } from "./snapshot.ts";
 /** The reports that the contacted member gives without asking other members. */
 export type OwnReports = Pick<Snapshot, "view" | "status">;
 
-/**
- * Fetches the contacted member's own reports. Throws a `ClusterError` if it is silent or refuses.
- */
+/** Fetches those reports. Throws a `ClusterError` if the member is silent or refuses. */
 export async function ownReports(access: SurveyAccess): Promise<OwnReports> {
   const view = readMembersView(await access.ask({ type: "members" }));
   return { view, status: await access.ask({ type: "status" }) };

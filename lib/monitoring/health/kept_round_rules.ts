@@ -1,6 +1,6 @@
 /**
- * Reports *kept rounds*: the earlier files of a volume, which its standby (a second copy on
- * another member) has set aside because the volume was emptied or its host crashed.
+ * Reports *kept rounds*. A volume's standby (its copy on another member) is updated in *rounds*. If
+ * the volume is emptied or its host crashes, the standby sets aside an earlier round's files.
  */
 import { type AppView, keptRoundsOf, timeOfCopyId } from "../../hosting/apps/protocol/mod.ts";
 import type { ProblemEvent } from "./problem.ts";

@@ -53,10 +53,10 @@ export function remember(
   before: HealthMemory,
   { time, problems, down, missing }: Health,
 ): { memory: HealthMemory; changes: OutageChange[] } {
-  const mayLast = ({ sources }: Open) => sources.some((source) => missing.includes(source));
-  const open = new Map(before.open.filter(mayLast).map((each) => [each.id, each]));
+  const isUnchecked = ({ sources }: Open) => sources.some((source) => missing.includes(source));
+  const open = new Map(before.open.filter(isUnchecked).map((each) => [each.id, each]));
   for (const { id, code, severity, since, sources } of problems) {
-    // The age of a drain limits what it excuses.
+    // Keep drains, since a drain explains other problems only for a limited time.
     if (severity === "advice" && code !== "MEMBER_DRAINED") continue;
     open.set(id, { id, since: since ?? time, sources });
   }
@@ -65,7 +65,7 @@ export function remember(
   const outages = before.outages.flatMap((outage) => {
     const { id: program, since, isConfirmed } = outage;
     const current = down.find((each) => each.program === program);
-    if (current === undefined && !mayLast(outage)) {
+    if (current === undefined && !isUnchecked(outage)) {
       if (isConfirmed) changes.push({ program, since, endedAt: time });
       return [];
     }

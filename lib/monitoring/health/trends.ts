@@ -16,7 +16,7 @@ const COUNTERS = ["muster_http_requests_total", "muster_http_proxy_restarts_tota
 /** Samples the members' counters once a minute, and finds the trends in them. */
 export class CounterSamples {
   #samples: (readonly MemberReport[])[] = [];
-  /** The programs that were closed at the latest samples. Their 503s were no errors. */
+  /** For each recent sample, the programs that were stopped or in maintenance: 503 is no error. */
   #closed: ReadonlySet<string>[] = [];
   #sampledAt = -Infinity;
   #erring: string[] = [];

@@ -13,9 +13,7 @@ export interface HealthWrite extends Omit<HealthMemory, "trends"> {
   readonly type: "health-write";
 }
 
-/**
- * The table in which the master saves the open problems and outages. It needs cluster version 9.
- */
+/** Saves the open problems and outages for the next master. It needs cluster version 9. */
 export const HEALTH_TABLE: TableKind = {
   name: "health",
   sections: ["health"],

@@ -25,12 +25,15 @@ const HEALTH_SERVICE = singleService("muster.health", { from: "anyone" }, {
   rights: ["see"],
 });
 
-/** Surveys the cluster while this node is the master, and serves the memory on every member. */
+/**
+ * Schedules the master's *surveys* (health checks of the whole cluster), which stop while nothing
+ * is wrong and nobody asks. Every member serves the *memory*: when each open problem began.
+ */
 export class HealthWatch implements Part {
   /** The part's name. */
   readonly name = "health";
   /** Its service. */
-  readonly services: SystemServices = HEALTH_SERVICE.offer((request) => this.#recall(request));
+  readonly services: SystemServices = HEALTH_SERVICE.offer((request) => this.#fetchMemory(request));
   /** Emitted on the master when a program's outage is confirmed, and when it has ended. */
   readonly onOutage: Signal<[OutageChange]> = new Signal();
   readonly #parts: SurveyParts;
@@ -73,7 +76,7 @@ export class HealthWatch implements Part {
 
   /** Has the master look soon, because this member sees something that may be an outage. */
   alarm(): void {
-    void this.#recall({ isAlarm: true });
+    void this.#fetchMemory({ isAlarm: true });
   }
 
   /** Keeps the results fresh for somebody who looks at them. */
@@ -113,7 +116,7 @@ export class HealthWatch implements Part {
   }
 
   /** Without a master, a member answers from its own copy of the table. */
-  async #recall(request: { isAlarm?: boolean; isRelayed?: boolean }): Promise<HealthMemory> {
+  async #fetchMemory(request: { isAlarm?: boolean; isRelayed?: boolean }): Promise<HealthMemory> {
     const { isLeading, leader } = this.#parts.consensus;
     if (isLeading) this.wake(request.isAlarm ? 0 : SURVEY_MS);
     if (isLeading || leader === undefined || request.isRelayed) return this.#memory;

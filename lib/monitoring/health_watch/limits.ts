@@ -2,9 +2,7 @@
 
 /** Milliseconds between surveys while something is down or somebody looks: as often as alerts. */
 export const SURVEY_MS = 5_000;
-/**
- * Milliseconds between surveys for each application, so that many of them leave the master idle.
- */
+/** Milliseconds between surveys, per application: a large cluster must not keep the master busy. */
 export const SURVEY_MS_PER_APP = 50;
 /** Milliseconds between surveys that only wait for a problem to end: counters stay sampled. */
 export const SLOW_SURVEY_MS = 60_000;

@@ -71,7 +71,7 @@ export class Surveyor {
     const isSaved = JSON.stringify(memory) === JSON.stringify(table.copy.memory);
     if (isSaved || this.#isSaving || version.known < 9) return;
     this.#isSaving = true;
-    await table.propose({ type: "health-write", ...memory }, true).catch(() => {});
+    await table.propose({ type: "health-write", ...memory }, /* isKnown */ true).catch(() => {});
     this.#isSaving = false;
   }
 

@@ -8,11 +8,11 @@ const SKIPS_PER_SUCCESS = 4;
 const MOST_SKIPS = 256;
 /** Milliseconds after which a few successes elsewhere allow a trial, for callers that are slow. */
 const SLOW_TRIAL_MS = 30_000;
-/** That number of successes: trials then fail 3 % of the calls. */
+/** The successes that `SLOW_TRIAL_MS` needs: trials then fail 3 % of the calls. */
 const SLOW_TRIAL_SUCCESSES = 32;
-/** Milliseconds that calls first wait for a busy instance instead. Each trial doubles them. */
+/** Milliseconds of a *rest*, in which calls wait for a busy instance instead of a failing one. */
 const FIRST_REST_MS = 50;
-/** Milliseconds that they do so at most, since the busy one may be running an hour's call. */
+/** Each trial doubles the rest up to this, since the busy instance may be in an hour's call. */
 const LONGEST_REST_MS = 5_000;
 
 interface Streak {

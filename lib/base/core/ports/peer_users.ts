@@ -28,6 +28,6 @@ export interface UserCheck {
   readonly isOn: boolean;
   /** Tells why a connection must be refused, if so. */
   check(ends: ConnectionEnds, told: (refusal?: ClusterError) => void): void;
-  /** The same for a link to a member that differs from this node in `isOn`. */
+  /** Like `check`, for a member that differs in `isOn`. A joining node may then begin to check. */
   reconcile(ends: ConnectionEnds, told: (refusal?: ClusterError) => void): void;
 }

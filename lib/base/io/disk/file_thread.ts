@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import type { BulkFiles, FileSource } from "../../core/mod.ts";
 
-/** Calls in a message to a thread that is still busy: it must not run out between two turns. */
+/** Calls that are batched while the thread is busy, and then sent so that it never runs dry. */
 const BATCH_CALLS = 32;
 
 /** The thread's code. It answers each array of calls with an array of outcomes. */

@@ -32,7 +32,7 @@ export function makeStateDirectory(
   } catch (error) {
     return { obstacle: `cannot create ${path}: ${diskMessageOf(error)}` };
   }
-  // Where the user is unknown, this tells another user's directory: it must be open to be usable.
+  // Even without our uid, this detects another user's directory: we could use only an open one.
   checkOwner(path);
   return { path };
 }

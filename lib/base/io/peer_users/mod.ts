@@ -21,7 +21,7 @@ export function systemUsers(): PeerUsers {
   return new PeerUsers(socketTableOf(Deno.build.os, run));
 }
 
-/** The node's `PATH` may lack a shell, its directory may be deleted, and Ctrl-C is not for this. */
+/** Runs a tool. `sh` must not depend on the node's `PATH` or directory, or get its Ctrl-C. */
 async function run(program: string, args: string[]): Promise<string> {
   if (!mayRun(program)) throw new Error(`that needs the permission --allow-run=${program}`);
   const isShell = program === "sh";

@@ -22,7 +22,11 @@ const COMMANDS = { deploy: "deploy", rollback: "rollback", restore: "volume rest
 /** @internal What a command wants the master to run. */
 export type Wanted = Omit<ProjectRequest<"start">, "op" | "project" | "id" | "user" | "after">;
 
-/** Starts and follows the operations of one project. Ending the command ends none of them. */
+/**
+ * A command's handle on a project's *operations*: the deploys, rollbacks and restores that the
+ * master runs in steps. To *follow* one is to poll it and print its progress. Ending the command
+ * ends none of them. Call `awaitIdle` before planning: `start` is refused if another began since.
+ */
 export class ProjectOperation {
   /** The one that was last followed; `unknown` while the start of one is unconfirmed. */
   view: OperationView | "unknown" | undefined;
@@ -62,8 +66,8 @@ export class ProjectOperation {
     while (true) {
       const latest = await this.latest();
       this.#after = latest?.number ?? 0;
-      if (latest?.endedAt !== null) {
-        if (latest && followed === undefined) this.#recall(latest);
+      if (!latest || latest.endedAt !== null) {
+        if (latest && followed === undefined) this.#reportPastFailure(latest);
         return followed;
       }
       followed = await this.attach(latest);
@@ -104,7 +108,10 @@ export class ProjectOperation {
     return this.#follow(view);
   }
 
-  /** Asks the master to stop an operation, and follows it until it has. */
+  /**
+   * Asks the master to stop an operation, and follows it until it has. A restore that has replaced
+   * only part of the data needs `halfRestored`: `serve` starts the project, `hold` keeps it paused.
+   */
   async cancel(
     { number }: OperationView,
     halfRestored?: Cancellation["halfRestored"],
@@ -123,7 +130,7 @@ export class ProjectOperation {
   /** Cancels the deploy or rollback in progress. Returns the words for the last line. */
   async cancelRollouts(): Promise<string> {
     const latest = await this.latest();
-    if (latest?.endedAt !== null) return "no deploy or rollback is in progress";
+    if (!latest || latest.endedAt !== null) return "no deploy or rollback is in progress";
     if (latest.kind === "restore") {
       const reason = `${this.#project} is being restored: see ${this.commandFor(latest)} --cancel`;
       throw new ClusterError("BAD_REQUEST", reason);
@@ -148,8 +155,9 @@ export class ProjectOperation {
       const who = canceled?.by.user ?? canceled?.by.principal ?? "an operator";
       throw new ClusterError("FAILED", `The ${kind} was canceled by ${who}`);
     }
-    const unguarded = this.#printers.find(({ rollout }) => rollout?.unguarded)?.rollout;
-    if (unguarded?.unguarded) throw about(unguardedError(unguarded.unguarded), unguarded.app);
+    // `unguarded` members have missed a rollout, and may still serve without its new access rules.
+    const rollout = this.#printers.find((each) => each.rollout?.unguarded)?.rollout;
+    if (rollout?.unguarded) throw about(unguardedError(rollout.unguarded), rollout.app);
   }
 
   /** The rollout that the last operation has started for an application. */
@@ -172,7 +180,7 @@ export class ProjectOperation {
   get detachedAdvice(): string | undefined {
     const { view } = this;
     if (view === "unknown") return "It may have started: to see, repeat the command without --yes";
-    if (view?.endedAt !== null) return undefined;
+    if (view === undefined || view.endedAt !== null) return undefined;
     // With --yes, a restore that has ended meanwhile would run a second time.
     const again = view.kind === "restore" ? "again without --yes" : "again";
     return `The master goes on with the ${view.kind}. To follow it, run the command ${again}; ` +
@@ -185,7 +193,7 @@ export class ProjectOperation {
   }
 
   /** Reports a failed step outside a rollout, which a user who has detached would miss. */
-  #recall({ kind, steps, endedAt }: OperationView): void {
+  #reportPastFailure({ kind, steps, endedAt }: OperationView): void {
     const error = steps.find(({ state, rollout }) => state === "failed" && !rollout)?.error;
     if (!error) return;
     this.#session.say(`The last ${kind} failed at ${isoTime(endedAt ?? 0)}: ${error.message}`);
@@ -206,7 +214,8 @@ export class ProjectOperation {
     for (let view: OperationView | null = first; view !== null;) {
       this.view = view;
       for (const [at, step] of view.steps.entries()) {
-        if (await this.#printers[at]?.print(step)) throw stuckError(step);
+        const hasFailedAgain = await this.#printers[at]?.print(step);
+        if (hasFailedAgain) throw stuckError(step);
       }
       if (view.endedAt !== null) return view;
       if (view.activity !== undefined) session.show(view.activity);
@@ -229,7 +238,7 @@ export class ProjectOperation {
   }
 }
 
-/** The master retries such a step without end, so a script must not wait for that. */
+/** The master retries a half-done restore forever, so the command fails rather than hang. */
 function stuckError({ app, name, error }: StepView): ClusterError {
   const reason = `Cannot restore ${app}/${name}${error ? `: ${error.message}` : ""}`;
   return new ClusterError("FAILED", `${reason}. The project stays paused, and the master retries`);

@@ -5,7 +5,7 @@ import { isRestoring, type StepView } from "../../../hosting/projects/protocol/m
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import { type AppSession, isOver, rolloutError } from "../apps/mod.ts";
 
-/** Prints what is new about one step, each time that it is shown. */
+/** Prints one step of a project's operation. Each poll passes it in, and only changes are shown. */
 export class StepPrinter {
   /** The step's rollout, as it was last seen. */
   rollout: RolloutView | undefined;
@@ -19,7 +19,7 @@ export class StepPrinter {
     this.#args = args;
   }
 
-  /** Prints the news. Returns whether the step has failed once more, and is to be retried. */
+  /** Prints the changes. Returns true if a restore step has failed again, and is being retried. */
   async print(step: StepView): Promise<boolean> {
     const session = this.#session;
     const before = this.#before;

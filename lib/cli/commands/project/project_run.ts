@@ -1,4 +1,7 @@
-/** What the commands on a project share: its applications in order, and the report. */
+/**
+ * What the `--project` commands share: waiting for other commands, reading the applications, and
+ * the last line. An *operation* is a deploy, rollback or restore that the master runs in steps.
+ */
 import { ClusterError, onAbort } from "../../../base/core/mod.ts";
 import {
   type AppView,
@@ -25,13 +28,13 @@ export interface ProjectCommand {
   readonly operation: ProjectOperation;
   /** The applications that the command itself has dealt with. */
   readonly done: string[];
-  /** Those that are left, which it sets once it begins to change something. */
+  /** The applications that it has yet to change. Empty until it begins to change something. */
   readonly remaining: string[];
   /** The servers that a restore has started for its plan. They keep running if it ends there. */
   readonly started: string[];
 }
 
-/** A command, with its project while no operation or rollout was in progress. */
+/** A command, with the project's state as read when no operation or rollout was in progress. */
 export interface ProjectRun extends ProjectCommand {
   readonly view: ProjectView;
   /** The deployed applications, clients first. */

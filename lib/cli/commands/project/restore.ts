@@ -19,6 +19,9 @@ import { pausedApps, planRestore, type RestoreStep } from "./restore_plan.ts";
 /** A restore that is in progress. */
 type Running = OperationView & { readonly restore: RestoreSubject };
 
+/** The `backedUpAt` of an operation that restores nothing, and only ends a failed one's pause. */
+const GIVEN_UP = 0;
+
 /** Returns the exit code. */
 export function restoreProject(
   args: ParsedArguments,
@@ -56,7 +59,7 @@ export function restoreProject(
 
 /** Somebody who has stopped following a restore may not know that it has ended. */
 function endedLine({ steps, endedAt }: OperationView, subject: RestoreSubject): string {
-  const isWhole = subject.backedUpAt > 0 && steps.every(({ state }) => state === "done");
+  const isWhole = subject.backedUpAt !== GIVEN_UP && steps.every(({ state }) => state === "done");
   const outcome = isWhole ? "finished" : "ended unfinished";
   return `The restore of the backup ${subject.backup} ${outcome} at ${isoTime(endedAt ?? 0)}`;
 }
@@ -148,7 +151,7 @@ async function cancel(command: ProjectCommand, running: Running | undefined): Pr
     const backup = unfinishedBackup(run);
     if (backup === undefined) return "no restore is in progress";
     await confirmServing();
-    await start(run, { backup, backedUpAt: 0, apps: pausedApps(run) }, []);
+    await start(run, { backup, backedUpAt: GIVEN_UP, apps: pausedApps(run) }, []);
     operation.checkSucceeded();
     return "the restore is given up";
   }

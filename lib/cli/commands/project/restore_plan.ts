@@ -1,4 +1,7 @@
-/** Finds out what `muster volume restore --project` would do, and refuses what cannot finish. */
+/**
+ * Finds out what `muster volume restore --project` would do, and refuses what cannot finish. A
+ * volume comes from a backup. A replicated PostgreSQL *server* instead *replays* its WAL archive.
+ */
 import { ClusterError } from "../../../base/core/mod.ts";
 import { primaryOf } from "../../../hosting/apps/copies/mod.ts";
 import { type AppView, awayError } from "../../../hosting/apps/protocol/mod.ts";
@@ -28,9 +31,8 @@ export interface RestorePlan {
   readonly steps: readonly RestoreStep[];
 }
 
-/** What a member needs room for. */
-interface Share {
-  /** Its id. */
+interface SpaceNeed {
+  /** The member's id. */
   readonly member: string;
   readonly bytes: number;
 }
@@ -41,8 +43,8 @@ interface Listed {
 }
 
 /**
- * The applications that must not run during the restore, clients first. A replicated database has
- * to, and the service that it has replaced never runs again.
+ * The applications that must not run during the restore, clients first. A replicated database must
+ * keep running, and the service that it has replaced never runs again, so both are left out.
  */
 export function pausedApps({ view, apps }: ProjectRun): string[] {
   const exempt = [...apps.filter(isServer), ...view.apps.filter(({ redirect }) => redirect)];
@@ -73,16 +75,16 @@ export async function planRestore(
   const steps = plan.volumes.map(({ app, volume: name, member }): RestoreStep => (
     { app, action: { type: "restore-volume", name, member } }
   ));
-  const shares: Share[] = [...plan.volumes];
+  const spaceNeeds: SpaceNeed[] = [...plan.volumes];
   for (const replay of plan.replays) {
     const { app } = replay;
     const actions = await planDatabases(run, replay);
     const { replication: { copies } } = await findDatabase(session, app);
     const bytes = actions.reduce((sum, each) => sum + each.bytes, 0);
     steps.push(...actions.map((action) => ({ app, action })));
-    shares.push(...copies.map(({ member }) => ({ member: member.id, bytes })));
+    spaceNeeds.push(...copies.map(({ member }) => ({ member: member.id, bytes })));
   }
-  await checkRoom(run, shares);
+  await checkRoom(run, spaceNeeds);
   return { backup: plan.run, steps };
 }
 
@@ -137,8 +139,8 @@ async function planDatabases(
 }
 
 /** All replaced data stays, so each member needs room for the sum of what it gets. */
-async function checkRoom({ session }: ProjectRun, shares: readonly Share[]): Promise<void> {
-  for (const [member, parts] of Map.groupBy(shares, ({ member }) => member)) {
+async function checkRoom({ session }: ProjectRun, spaceNeeds: readonly SpaceNeed[]): Promise<void> {
+  for (const [member, parts] of Map.groupBy(spaceNeeds, ({ member }) => member)) {
     const { done: [answer], failed: [failure] } = await askDisks(
       session.client,
       { op: "usage" },

@@ -71,13 +71,13 @@ async function start(command: ProjectCommand): Promise<string | undefined> {
 
 /** The applications of the last deploy that did more than run a job again. */
 function lastDeployOf({ project, view, apps }: ProjectRun): ChangedApp[] {
-  const hasOnlyRun = ({ name, live, change }: ChangedApp) =>
+  const isRerunJob = ({ name, live, change }: ChangedApp) =>
     live?.release === change.to && apps.some((app) => app.name === name && isJob(app));
   const former = Object.entries(view.formerChanges ?? {})
     .map(([name, change]) => ({ name, isDeployed: false, volumes: [], change }));
   const changed = [...view.apps, ...former]
     .filter((app): app is ChangedApp => app.change !== undefined)
-    .filter((app) => !hasOnlyRun(app));
+    .filter((app) => !isRerunJob(app));
   const last = Math.max(...changed.map(({ change }) => change.deploy));
   if (changed.length > 0) return changed.filter(({ change }) => change.deploy === last);
   throw new ClusterError(
@@ -91,7 +91,7 @@ function isJob({ once, placement }: AppView): boolean {
   return once !== undefined && placement.length === 0;
 }
 
-/** Has the master check each return, and prints it. They are in the order of a deploy. */
+/** Checks and prints the release that each application goes back to, in the order of a deploy. */
 async function planReturns(
   run: ProjectRun,
   changed: readonly ChangedApp[],

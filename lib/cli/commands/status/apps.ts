@@ -1,3 +1,4 @@
+/** The applications and databases in `muster status`, with their replicas and standbys. */
 import { primaryOf } from "../../../hosting/apps/copies/mod.ts";
 import {
   type AppView,

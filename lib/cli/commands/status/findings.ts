@@ -1,3 +1,4 @@
+/** The sections of `muster status` that list problems, recent events and advice. */
 import { DEPLOYS_TAG } from "../../../hosting/apps/protocol/mod.ts";
 import {
   command,

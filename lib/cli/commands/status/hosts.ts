@@ -1,3 +1,4 @@
+/** The table of hosts in `muster status`. */
 import { DEPLOYS_TAG } from "../../../hosting/apps/protocol/mod.ts";
 import {
   gaugeOf,

@@ -3,6 +3,7 @@ import type { NumbersView, QueueNumbers } from "../../../messaging/client/survey
 import { formatRate, type Paint, sanitize } from "../../terminal/mod.ts";
 import { type TableLayout, tableLines } from "./table_lines.ts";
 
+/** The queues' table in `muster top`. The numbers are indexes in `header`. */
 const LAYOUT: TableLayout = {
   header: [
     "QUEUE",

@@ -2,6 +2,7 @@ import type { NumbersView, WebNumbers } from "../../../messaging/client/surveys/
 import { formatLatency, formatRate, type Paint, sanitize } from "../../terminal/mod.ts";
 import { type TableLayout, tableLines } from "./table_lines.ts";
 
+/** The web programs' table in `muster top`. The numbers are indexes in `header`. */
 const LAYOUT: TableLayout = {
   header: [
     "WEB PROGRAM",

@@ -1,4 +1,4 @@
-/** Refuses to let visitors reach a service that the Compose file keeps them from. */
+/** Refuses a Compose service that would become public by losing a login or address restriction. */
 import { isLoopback } from "../../../base/core/mod.ts";
 import { isRestrictedAddress, optionLine, type Site } from "../model/mod.ts";
 import type { Draft } from "./drafts.ts";
@@ -12,7 +12,7 @@ const GUARDS: Readonly<Record<AccessRule["checks"], readonly string[]>> = {
   unknown: ["basicAuth", "forwardAuth", "allowFrom"],
 };
 
-/** Checks a service's site, and each port that `x-muster` publishes. */
+/** Checks a service's site and published ports. `listen` is the port that its program serves. */
 export function checkAccessRules({ service, listen }: Draft, stack: Stack): void {
   const { name, options: { site, tcp, publish = [], ignoreAccessRules }, report } = service;
   if (ignoreAccessRules) return;

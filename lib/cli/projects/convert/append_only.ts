@@ -1,6 +1,7 @@
 /**
- * Gives a Redis with a standby an append-only file, unless its settings say how to save. By default
- * it writes a snapshot as seldom as once an hour, which is all that the standby would have.
+ * Gives a Redis an append-only file if its *group* (the services of one application) has a
+ * *standby* (a second copy of its volumes), unless its settings say how to save. By default Redis
+ * writes a snapshot as seldom as once an hour, which is all that the standby would have.
  */
 import { APPEND_ONLY_STEPS } from "../../../hosting/apps/protocol/mod.ts";
 import { objectOf } from "../model/mod.ts";

@@ -1,6 +1,7 @@
 /**
- * Decides whether a group of services gets its images' real users, and their `HEALTHCHECK`s. Both
- * are the defaults for a new application. Any other keeps what it has, unless `x-muster` says.
+ * Decides whether a *group* (the Compose services, or `Draft`s, that become one application) gets
+ * its images' real users, and their `HEALTHCHECK`s. Both are the defaults for a new application. An
+ * existing one keeps its `stored` choices, unless `x-muster` overrides them.
  */
 import {
   type ProjectHost,

@@ -9,7 +9,10 @@ import type { Conversion, ConvertOptions } from "./conversion.ts";
 import { hasDataInServer } from "./servers.ts";
 import { fieldOf } from "./values.ts";
 
-/** Gives each application the best protection that it can have, unless a service has chosen. */
+/**
+ * Makes each PostgreSQL service `replicated`, and gives any other application with volumes a
+ * `standby` copy of them, unless the file chooses. `convert` is tried to see if replication works.
+ */
 export function withFailover(
   written: ComposeProject,
   options: ConvertOptions,

@@ -1,6 +1,7 @@
 /**
- * Writes what each service can reach. A sandbox can connect to another service only through a name,
- * so leaving a name out separates two services as Docker's networks do.
+ * Turns Compose networks into each application's `names`: the host names that its *group* of
+ * services can resolve. A sandbox can connect to another service only through a name, so leaving a
+ * name out separates two services as Docker's networks do.
  */
 import type { JsonObject } from "../../../base/core/mod.ts";
 import { objectOf } from "../model/mod.ts";

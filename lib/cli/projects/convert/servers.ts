@@ -50,7 +50,7 @@ export function hasDataInServer(app: string, options: ConvertOptions): boolean {
   return !fieldOf(liveFiles, app) && withVolumes.includes(serverNameOf(app));
 }
 
-/** The server for a group's replicated service, if it has one. It refuses what cannot work. */
+/** The server for an application's replicated service, if any. It refuses what cannot work. */
 export function serverOf(group: Group, stack: Stack): ConvertedServer | undefined {
   for (const { service: { options, report } } of group.drafts) {
     if (options.extensions === undefined || options.replicated) continue;
@@ -165,7 +165,7 @@ function checkService({ service, runs }: Draft, { drafts }: Group, report: Repor
   }
 }
 
-/** The variables as the image's entrypoint would have them. A refused one has its name. */
+/** The variables after `NAME_FILE` is resolved. A refused one gets its name as a dummy value. */
 function variablesOf(draft: Draft, report: Report): Record<string, string> {
   const variables = Object.fromEntries(draft.service.environment);
   // Alpine's C library sorts by code point, whatever the locale is called.

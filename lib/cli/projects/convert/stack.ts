@@ -1,6 +1,4 @@
-/**
- * What every stage of converting a Compose project reads: it, its images and the cluster's state.
- */
+/** The input of every stage of a conversion: the Compose project, its images and the cluster. */
 import type { ImageConfig } from "../../../hosting/apps/protocol/mod.ts";
 import { type ComposeService, type Finding, type Report, reporter } from "../model/mod.ts";
 import type { ComposeProject } from "../read/mod.ts";

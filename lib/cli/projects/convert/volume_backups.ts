@@ -1,4 +1,4 @@
-/** Chooses the `backup` and `backupProgram` of each volume of a group. */
+/** Gives database volumes a `backup` field, for a *group*: the services of one application. */
 import { isJsonObject, type JsonObject } from "../../../base/core/mod.ts";
 import { jsonEquals } from "../../../cluster/state/store/mod.ts";
 import { objectOf, optionLine, stringsOf } from "../model/mod.ts";
@@ -8,7 +8,7 @@ import { type Group, volumesFor } from "./groups.ts";
 import type { Stack } from "./stack.ts";
 import { fieldOf } from "./values.ts";
 
-/** Those fields by volume, except a `backup` from `x-muster`. It notes missed databases. */
+/** `backup` and `backupProgram` by volume name. A user's own `backup` is not repeated here. */
 export function backupFieldsOf(group: Group, stack: Stack): Map<string, JsonObject> {
   const live = objectOf(fieldOf(stack.liveFiles ?? {}, group.name));
   const backups = new Map<string, JsonObject>();
@@ -55,7 +55,7 @@ function reachableDatabaseOf(draft: Draft, group: Group): Database | NoBackup | 
   return missedBackup("expose does not list its port");
 }
 
-/** The command that a version without names wrote, while it fits. A new one causes a restart. */
+/** Keeps the backup command that an earlier Muster wrote, if it fits: a change causes a restart. */
 function keptBackupOf(
   live: JsonObject,
   liveVolume: JsonObject,

@@ -12,9 +12,8 @@ import { planLines, type PlanReport, planReport } from "./plan_report.ts";
 
 /** Plans a deploy, hands it to the master, and follows it. */
 export class DeployRun {
-  /** Set once it has been made. */
+  /** Set once planning has finished, so that the caller can report on it after a failure too. */
   plan: ProjectPlan | undefined;
-  /** Likewise. */
   report: PlanReport | undefined;
   /** The operation that it starts or follows. */
   readonly operation: ProjectOperation;
@@ -98,6 +97,7 @@ export class DeployRun {
     );
   }
 
+  /** Reports operators' overrides of unchanged services, and throws if one lacks an access rule. */
   async #checkUnchanged(): Promise<void> {
     const { args, session } = this.#deployment;
     if (this.plan === undefined || args.isOn("dry-run")) return;

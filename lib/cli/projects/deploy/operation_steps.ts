@@ -1,4 +1,7 @@
-/** Turns a project's plan into the steps that the master runs. It uploads all that they need. */
+/**
+ * Turns a deploy's plan into the steps that the master runs, and uploads all that they need. A
+ * *server* is the PostgreSQL that replaces a `replicated` service, whose data may *move* there.
+ */
 import { hashOf } from "../../../hosting/apps/files/mod.ts";
 import type { SecretVersions } from "../../../hosting/secrets/mod.ts";
 import type {
@@ -65,7 +68,7 @@ export async function prepareOperation(
   return steps.length + reordered.length === 0 ? undefined : { steps, needs, staged };
 }
 
-/** The servers come first, one step at a time. Then each service follows those that it needs. */
+/** PostgreSQL servers go first, one step at a time. Then each service follows its dependencies. */
 export function stepsOf(plan: ProjectPlan, uploads: Uploads, prunes: boolean): Step[] {
   const servers = changedServers(plan);
   const moving = servers.filter(({ change }) => change === "moves");
@@ -139,9 +142,9 @@ function moveOf({ name, server }: PlannedServer, type: "move" | "try-move"): Act
 }
 
 /**
- * Whether a plan has only what an operation that has just ended was given, and all that it has left
- * undone. That one's outcome is then the command's: a failure or a one-time service is not
- * repeated.
+ * Whether this plan repeats the deploy that the command has just followed to its end: it has no new
+ * input, and wants all that was left undone. The command then reports that deploy's outcome, so
+ * that a failed step or a one-time service does not run twice.
  */
 export async function isRepetition(
   deployment: Deployment,

@@ -2,7 +2,7 @@
  * Finds the edits of a Compose file after which a project would no longer use the data in the
  * server of a `replicated` service. Nothing here does I/O.
  *
- * The cluster records a *redirect* on the application that the service would otherwise be.
+ * A *redirect*, in the record of the service's own application, says which server has replaced it.
  */
 import { isWithin } from "../../../base/core/mod.ts";
 import type { ProjectApp } from "../../../hosting/apps/protocol/mod.ts";

@@ -1,4 +1,4 @@
-/** Plans the servers of `replicated` services, and refuses one that cannot succeed. */
+/** Plans the PostgreSQL server that replaces each `replicated` service, or refuses it. */
 import { join } from "node:path";
 import { ClusterError, messageOf } from "../../../base/core/mod.ts";
 import type { ProjectApp, ProjectView } from "../../../hosting/apps/protocol/mod.ts";
@@ -31,7 +31,10 @@ import { REPLICATED_HOSTS } from "./limits.ts";
 /** An application whose service is `replicated`. */
 export type ReplicatedApp = ConvertedApplication & { readonly server: ConvertedServer };
 
-/** A reason to deploy a server. With `moves`, the service's container has the data. */
+/**
+ * `new`: the service has no data. `moves`: its container has the data. `settings`: they differ from
+ * the server's. `redeploy`: the server has replaced the service, but is not live.
+ */
 type ServerChange = "new" | "moves" | "settings" | "redeploy";
 
 /** What the deploy would do for a replicated service. */

@@ -1,4 +1,4 @@
-/** What a project's plan says about the servers of `replicated` services. */
+/** What a deploy's plan prints about the PostgreSQL servers that replace `replicated` services. */
 import { formatAge } from "../../../base/core/mod.ts";
 import { describeFinding } from "../../commands/postgres/mod.ts";
 import { formatBytes } from "../../terminal/mod.ts";
@@ -40,8 +40,8 @@ export function moveLine({ service, server, bytes, restarts, pauseMs }: MoveRepo
 /** What happens to a server that is being set up, or to any in a dry run. */
 export function serverFacts(app: PlannedServer, isDryRun: boolean): string[] {
   const { name, change, major, service: { server, scripts } } = app;
-  if (!isSetUp(app) && !isDryRun) return [];
-  const version = isSetUp(app) && major !== undefined
+  if (!getsNewServer(app) && !isDryRun) return [];
+  const version = getsNewServer(app) && major !== undefined
     ? `, with the hosts' PostgreSQL ${major}`
     : "";
   const facts = [`It is the muster postgres server ${server}${version}`];
@@ -55,7 +55,7 @@ export function serverFacts(app: PlannedServer, isDryRun: boolean): string[] {
 
 /** What the clients of such a server may need, and could do in a container. */
 export function serverNotes(app: PlannedServer, isDryRun: boolean): string[] {
-  if (!isSetUp(app) && !isDryRun) return [];
+  if (!getsNewServer(app) && !isDryRun) return [];
   const line = optionLine(labelOf(app), "extensions: [NAME]");
   const notes = [
     "Its user owns its databases, but is no superuser, since the server shares the host's " +
@@ -69,7 +69,7 @@ export function serverNotes(app: PlannedServer, isDryRun: boolean): string[] {
   return notes.map((note) => `${labelOf(app)}: ${note}`);
 }
 
-function isSetUp({ change }: PlannedServer): boolean {
+function getsNewServer({ change }: PlannedServer): boolean {
   return change === "new" || change === "moves";
 }
 

@@ -8,7 +8,7 @@ import {
 } from "../../../base/core/mod.ts";
 import { VALUE_DEPTH } from "../store/mod.ts";
 
-/** How values pass between a program and an engine, so that neither can change the other's. */
+/** Copies values between a program and the key-value store, so neither can change the other's. */
 export interface ValuePassing {
   /** The form in which the engine takes a large value, given its JSON. */
   fromText(text: string): unknown;

@@ -5,7 +5,7 @@ import {
   plainJson,
 } from "../../../base/core/mod.ts";
 
-/** Where a command may hold `EncodedJson`: a tree of field names, with `[]` for any element. */
+/** Where a command may keep large values unparsed: a tree of field names, `[]` for any element. */
 export type CarriedPlaces = ReadonlyMap<string, CarriedPlaces>;
 
 /** Builds the tree of paths such as `jobs[].body`. Its leaves are empty. */
@@ -22,7 +22,7 @@ export function placesOf(paths: CarriedPaths): CarriedPlaces {
   return root;
 }
 
-/** Like `plainJson`, but leaves what is at one of the places as it is. */
+/** Parses each `EncodedJson` in a command, except at the `places` where its table accepts one. */
 export function plainExcept(value: unknown, places: CarriedPlaces | undefined): unknown {
   if (typeof value !== "object" || value === null || places?.size === 0) return value;
   if (places === undefined || value instanceof EncodedJson) return plainJson(value);

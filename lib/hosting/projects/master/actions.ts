@@ -1,3 +1,4 @@
+/** The code for each kind of step in a project's deploy, rollback or restore. `run.ts` calls it. */
 import { ClusterError } from "../../../base/core/mod.ts";
 import { type AppRequest, FOLLOW_WAIT_MS } from "../../apps/protocol/mod.ts";
 import { awaitCopies, awaitReady } from "../../procedures/mod.ts";

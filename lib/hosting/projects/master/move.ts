@@ -1,5 +1,6 @@
 /**
- * Lets a database server replace a service of a project, and moves the service's data.
+ * Moves a Compose service's PostgreSQL data to the replicated server that replaces it.
+ * Its *clients* are the applications that use it. The *redirect* points its name at the server.
  *
  *     refuse exec and tunnels ─► pause the clients ─► copy and compare ─► redirect
  *
@@ -40,13 +41,14 @@ export async function moveData(session: StepSession, move: Move): Promise<void> 
     const { apps } = await session.ask({ op: "list" });
     const clients = clientsFirst(apps.filter(({ name }) => plan.clients.includes(name)))
       .map(({ name }) => name);
-    // This comes first, so that the site stays up while somebody's session ends.
+    // Block only exec and tunnels at first, so the site stays up while somebody's session ends.
     session.say(`Closing ${service} to muster exec and muster tunnel`);
-    await pauseApps(session, [service], true);
+    await pauseApps(session, [service], /* keepsPrograms */ true);
     // The move of another database may have stopped it, as one of its clients.
     await awaitReady(session, service);
     if (clients.length > 0) session.say(`Pausing ${clients.join(", ")}`);
     await pauseApps(session, clients);
+    // The stamp identifies these pauses, so that the commit can check that they have lasted.
     const { stamp } = await session.ask({ op: "plan-redirect", ...wanted });
     if (stamp === undefined) {
       throw new ClusterError("ROLLOUT_CONFLICT", `The clients of ${wanted.program} have changed`);
@@ -56,7 +58,7 @@ export async function moveData(session: StepSession, move: Move): Promise<void> 
     await commit(session, wanted, stamp);
     session.say(`${wanted.server} now serves the clients; the old volume stays`);
   } catch (error) {
-    // The site need not wait for another attempt.
+    // Resume the clients now, rather than keep the site down until the retry.
     await endPauses(driver, wanted.project);
     throw error;
   }

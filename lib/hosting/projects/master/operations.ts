@@ -8,7 +8,11 @@ import { isHalfRestored } from "./pauses.ts";
 import { OperationRun } from "./run.ts";
 import type { MasterDependencies } from "./step_session.ts";
 
-/** Serves operators' requests, and runs all operations, while this node is the master. */
+/**
+ * Starts, follows and cancels *operations*: the deploys, rollbacks and restores of whole projects.
+ * Each is a list of steps in a replicated table, and gets an `OperationRun` while this node is the
+ * master. `projects_part.ts` passes the requests in.
+ */
 export class Operations {
   readonly #dependencies: MasterDependencies;
   /** The number of the last operation that has started on this master. */
@@ -50,7 +54,7 @@ export class Operations {
     return operation ? { ...viewOf(operation), ...activity && { activity } } : null;
   }
 
-  /** The driver's turn keeps another command from staging secrets meanwhile. */
+  /** Runs under the rollout driver's lock (`inTurn`), so no command can stage secrets meanwhile. */
   async #start(request: ProjectRequest<"start">, operator: Operator): Promise<number> {
     const { table, apps, node: { ports: { clock } } } = this.#dependencies;
     const { driver } = await apps.onMaster();
@@ -60,7 +64,7 @@ export class Operations {
       this.#checkNotOvertaken(request);
       if (operator.isRestricted) checkOwnApps(request, records);
       const operation = recordOf(request, operator, table.copy, Math.floor(clock.wallTime()));
-      const drop = roomFor(operation, table.copy);
+      const drop = operationsToDrop(operation, table.copy);
       this.#started = operation.number;
       await table.propose({ type: "operations-start", operation, drop });
       await this.takeOver();
@@ -68,7 +72,7 @@ export class Operations {
     });
   }
 
-  /** The command has planned for a state that another one may have changed. */
+  /** Refuses a stale plan: an operation began since `after`, or a staged secret has changed. */
   #checkNotOvertaken({ project, after, staged = {} }: ProjectRequest<"start">): void {
     const { table, data } = this.#dependencies;
     const { number = 0, endedAt } = table.copy.latest(project) ?? {};
@@ -82,7 +86,7 @@ export class Operations {
     });
   }
 
-  /** The driver's turn keeps a restore from beginning to replace data meanwhile. */
+  /** Runs under the driver's lock, so a restore cannot begin to replace data meanwhile. */
   async #cancel(request: ProjectRequest<"cancel">, { principal }: Operator): Promise<void> {
     const { project, number, user = null, halfRestored } = request;
     const { table, apps } = this.#dependencies;
@@ -165,8 +169,8 @@ function recordOf(
   };
 }
 
-/** The oldest ended operations, without which the new one fits. */
-function roomFor(operation: OperationRecord, table: OperationTable): number[] {
+/** The numbers of the oldest ended operations that must be dropped for the new one to fit. */
+function operationsToDrop(operation: OperationRecord, table: OperationTable): number[] {
   const all = [...table.operations.values()];
   const ended = all.filter(({ endedAt }) => endedAt !== null);
   let bytes = [...all, operation].reduce((sum, each) => sum + bytesOf(each), 0);

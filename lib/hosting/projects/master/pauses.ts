@@ -1,4 +1,7 @@
-/** Pauses applications in the cluster's state, so that not even a restarted member runs them. */
+/**
+ * Stops applications while a project's data is moved or restored. The *pause* is a field of the
+ * application's replicated record, so not even a restarted member runs it. Members confirm its id.
+ */
 import { ClusterError, sleep } from "../../../base/core/mod.ts";
 import { type AppRecord, rolloutOf } from "../../apps/mod.ts";
 import { checkIdle, type Driver, unpausedHosts } from "../../apps/master/mod.ts";
@@ -30,7 +33,7 @@ export function changeRecord(
         await driver.write(record, next);
         return next;
       } catch (error) {
-        // The driver's own steps take no turn.
+        // Rollouts write records without the lock (`inTurn`), so retry after a conflict.
         if (ClusterError.from(error).code !== "COMPARE_FAILED") throw error;
         records = await driver.read();
       }
@@ -74,7 +77,7 @@ export async function pauseApps(
   }
 }
 
-/** A rollout, such as one of changed secrets, ends first. */
+/** The record with a pause. It is unchanged during a rollout, so the caller tries again. */
 function paused(record: AppRecord, keepsPrograms: boolean): AppRecord {
   const { pause, version } = record;
   // What members have confirmed of one kind of pause does not hold for the other.

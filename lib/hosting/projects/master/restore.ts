@@ -26,7 +26,7 @@ export async function restoreVolume(
   });
 }
 
-/** Replaces a database with one that the server's archive gives. It stays under another name. */
+/** Replaces a database from the server's WAL archive. The old one stays under another name. */
 export async function restoreDatabase(
   session: StepSession,
   { name, owner, bytes, volume, at, history }: Action<"restore-database">,
@@ -43,8 +43,9 @@ export async function restoreDatabase(
     const loaded = await loadDatabase(session, load, { type: "directory", member, path });
     await session.save({ loaded });
   } catch (error) {
+    // If the first load has certainly failed, no data has been replaced, so the project may run.
     if (wasWhole && !isInDoubt(error)) {
-      await endPauses((await apps.onMaster()).driver, project, true);
+      await endPauses((await apps.onMaster()).driver, project, /* isDataWhole */ true);
     }
     throw error;
   }
@@ -54,7 +55,7 @@ async function pauseForRestore(session: StepSession): Promise<void> {
   const { dependencies: { apps }, operation: { project }, signal } = session;
   const { backup, apps: names } = subjectOf(session);
   const { driver } = await apps.onMaster();
-  const isNews = names.some((app) => !apps.records.get(app)?.pause);
+  const wasRunning = names.some((app) => !apps.records.get(app)?.pause);
   try {
     await pauseApps(session, names);
   } catch (error) {
@@ -64,12 +65,12 @@ async function pauseForRestore(session: StepSession): Promise<void> {
   }
   for (const app of names) {
     await changeRecord(driver, project, app, (record) => {
-      // A cancellation takes the same turn, and so either sees the mark or prevents it.
+      // A cancellation takes the same lock, and so either sees the mark or prevents it.
       signal.throwIfAborted();
       return { ...record, pause: record.pause ? { ...record.pause, restore: { backup } } : null };
     });
   }
-  if (isNews) session.say(`${project} is paused until the restore has finished`);
+  if (wasRunning) session.say(`${project} is paused until the restore has finished`);
 }
 
 function subjectOf({ operation }: StepSession): RestoreSubject {

@@ -14,14 +14,17 @@ import { changeRecord, endPauses, isHalfRestored } from "./pauses.ts";
 import { type MasterDependencies, StepSession } from "./step_session.ts";
 import { keepUploads } from "./uploads.ts";
 
-/** Runs one operation to its end, or until this node is no longer the master. */
+/**
+ * Runs the steps of one *operation* (a project's deploy, rollback or restore) until it ends or this
+ * node is no longer the master (`over`). Each step's state is stored, so the next master resumes.
+ */
 export class OperationRun {
-  /** What a step has last shown. */
+  /** The progress that a step has last reported, for followers. It is not stored. */
   activity: Activity | undefined;
   readonly #dependencies: MasterDependencies;
   readonly #number: number;
   /** Until then any failure may come from the loss of the earlier master, and is retried. */
-  readonly #unsettledUntil: Millis;
+  readonly #retriesAllUntil: Millis;
   readonly #canceled = new AbortController();
   #changed = new AbortController();
   #progressedAt: Millis;
@@ -32,7 +35,7 @@ export class OperationRun {
     this.#dependencies = dependencies;
     this.#number = number;
     this.#progressedAt = this.#now;
-    this.#unsettledUntil = this.#now + (isInherited ? STEP_RETRY_MS : 0);
+    this.#retriesAllUntil = this.#now + (isInherited ? STEP_RETRY_MS : 0);
     if (this.#operation.canceled) this.cancel();
   }
 
@@ -107,8 +110,8 @@ export class OperationRun {
     const session = new StepSession(this.#dependencies, this.#number, index, signal, {
       save: (fields) => this.#write(fields, index),
       show: (activity) => {
-        const isNews = activity?.step !== shown?.step || activity?.bytes !== shown?.bytes;
-        if (isNews) this.#progressedAt = this.#now;
+        const hasProgressed = activity?.step !== shown?.step || activity?.bytes !== shown?.bytes;
+        if (hasProgressed) this.#progressedAt = this.#now;
         this.activity = shown = activity;
       },
     });
@@ -123,9 +126,7 @@ export class OperationRun {
     await this.#write(outcome, index).catch(() => {});
   }
 
-  /**
-   * Repeats a step through an outage. Half-restored data must not be left, so that has no limit.
-   */
+  /** Retries a step for `STEP_RETRY_MS`, or without limit while the data is half restored. */
   async #attempt(session: StepSession): Promise<void> {
     const { apps, node: { ports: { clock } } } = this.#dependencies;
     const { signal, operation: { project } } = session;
@@ -134,7 +135,7 @@ export class OperationRun {
       const error = ClusterError.from(thrown);
       if (error.code === "ROLLOUT_FAILED" || thrown instanceof NotBegun) return false;
       giveUpAt ??= clock.now() + STEP_RETRY_MS;
-      if (clock.now() < (error.retryable ? giveUpAt : this.#unsettledUntil)) {
+      if (clock.now() < (error.retryable ? giveUpAt : this.#retriesAllUntil)) {
         session.say(`Trying again after: ${error.message}`);
         return true;
       }
@@ -193,10 +194,10 @@ export class OperationRun {
  */
 function dueSteps({ steps, canceled }: OperationRecord, active: ReadonlySet<number>): number[] {
   const isStopping = canceled !== undefined || steps.some(({ state }) => state === "failed");
-  const those = (isMeant: (step: StepRecord) => boolean): number[] =>
-    steps.flatMap((step, index) => !active.has(index) && isMeant(step) ? index : []);
-  const begun = those(({ state }) => state === "running");
-  const ready = those(({ state, after }) =>
+  const indexesOf = (matches: (step: StepRecord) => boolean): number[] =>
+    steps.flatMap((step, index) => !active.has(index) && matches(step) ? index : []);
+  const begun = indexesOf(({ state }) => state === "running");
+  const ready = indexesOf(({ state, after }) =>
     !isStopping && state === "pending" && after.every((each) => steps[each]?.state === "done")
   );
   return [...begun, ...ready].slice(0, Math.max(begun.length, STEPS_AT_ONCE - active.size));

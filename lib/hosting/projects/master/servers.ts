@@ -1,4 +1,4 @@
-/** Sets up the server of a `replicated` service, with the scripts in `hosting/postgres/service`. */
+/** Steps that set up a `replicated` service's PostgreSQL server: see `hosting/postgres/service`. */
 import { ClusterError } from "../../../base/core/mod.ts";
 import type { Send } from "../../../base/core/shapes/mod.ts";
 import { BACKUPS_SERVICE } from "../../backups/protocol/mod.ts";

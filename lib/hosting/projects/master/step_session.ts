@@ -39,8 +39,8 @@ interface StepReport {
 }
 
 /**
- * One step's access to the cluster. The rights to all steps were checked when the operation
- * started, so it goes on if that token expires.
+ * What one step of a project's operation uses to call the cluster and to report progress. The
+ * rights to all steps were checked when the operation started, so it goes on if that token expires.
  */
 export class StepSession implements Session {
   readonly dependencies: MasterDependencies;
@@ -84,7 +84,6 @@ export class StepSession implements Session {
     return this.operation.steps[this.index] as StepRecord;
   }
 
-  /** The secrets and backups. */
   get data(): ProjectData {
     const data = this.dependencies.data();
     if (data !== undefined) return data;
@@ -120,7 +119,7 @@ export class StepSession implements Session {
     this.save({ lines: this.#lines }).catch(() => {});
   }
 
-  /** A step that a deploy token may start makes no such call. */
+  /** Calls a service as the operation's author. A deploy token's steps never need this. */
   #call(request: OutgoingRequest): Promise<Json> {
     const { rpc, node } = this.dependencies;
     if (request.node !== undefined) return rpc.client.call(request.node as NodeId, request);

@@ -1,4 +1,7 @@
-/** An upload is on one member, which keeps it for an hour. A step may need it for longer. */
+/**
+ * Keeps the files that a command has uploaded for an operation until its steps have used them. An
+ * upload arrives on one member and expires after an hour, so the master copies and renews it.
+ */
 import { ClusterError, type NodeId, Semaphore, sleep } from "../../../base/core/mod.ts";
 import { openStream, type Stream } from "../../../base/streams/mod.ts";
 import { concatenated, type ReleaseFiles, Transfer } from "../../apps/files/mod.ts";
@@ -18,7 +21,7 @@ interface Upload {
  * Has all trusted members hold the uploads that steps still need, until it is disposed of. A member
  * that fails is left to the step itself, which reports why.
  *
- * @returns `copied`, which resolves after the first round.
+ * @returns `copied`, which resolves once the first copies have been made, or have failed.
  */
 export function keepUploads(
   dependencies: MasterDependencies,
@@ -29,7 +32,7 @@ export function keepUploads(
   const signal = AbortSignal.any([dependencies.over, canceled, ended.signal]);
   const slots = new Semaphore(STEPS_AT_ONCE);
   const copyAll = async (): Promise<void> => {
-    const copy = (upload: Upload) => slots.run(() => spread(dependencies, upload, signal));
+    const copy = (upload: Upload) => slots.run(() => copyToMembers(dependencies, upload, signal));
     await Promise.allSettled(uploadsOf(operation()).map(copy));
   };
   const copied = copyAll();
@@ -45,7 +48,7 @@ export function keepUploads(
   return { copied, [Symbol.dispose]: () => ended.abort() };
 }
 
-/** A rollout that starts at once copies its own files. */
+/** The uploads of unfinished steps. A lone step starts at once, and copies its own files. */
 function uploadsOf({ steps }: OperationRecord): Upload[] {
   return steps.flatMap(({ app, action, state }): Upload | [] => {
     if (state === "done" || steps.length === 1) return [];
@@ -54,12 +57,12 @@ function uploadsOf({ steps }: OperationRecord): Upload[] {
   });
 }
 
-async function spread(
+async function copyToMembers(
   dependencies: MasterDependencies,
   { app, files, source }: Upload,
   signal: AbortSignal,
 ): Promise<void> {
-  const sources = await holdersOf(dependencies, source);
+  const sources = await trustedMembers(dependencies, source);
   await Promise.allSettled(sources.map((member) =>
     FILES_FETCH_SERVICE.call(
       { app, files, sources },
@@ -70,7 +73,7 @@ async function spread(
 }
 
 /** The trusted members that are up, with `source` first. */
-async function holdersOf({ apps }: MasterDependencies, source: string): Promise<NodeId[]> {
+async function trustedMembers({ apps }: MasterDependencies, source: string): Promise<NodeId[]> {
   const { driver } = await apps.onMaster();
   return driver.roster.hosts().filter(({ isTrusted, isPresent }) => isTrusted && isPresent)
     .map(({ id }) => id).sort((a, b) => Number(b === source) - Number(a === source));
@@ -82,7 +85,7 @@ export async function readUpload(
   { files, hash, source }: Omit<Upload, "app"> & { readonly hash: string },
 ): Promise<Uint8Array> {
   let failure: unknown = new ClusterError("UNAVAILABLE", "No member that has the upload is up");
-  for (const member of await holdersOf(dependencies, source)) {
+  for (const member of await trustedMembers(dependencies, source)) {
     const request = { service: FILES_READ_SERVICE.name, body: { app } };
     await using stream: Stream = openStream(
       { signal },

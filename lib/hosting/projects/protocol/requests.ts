@@ -1,3 +1,4 @@
+/** The requests with which a command starts, follows or cancels an operation on a project. */
 import { type Need, needToDeploy } from "../../../base/core/mod.ts";
 import {
   array,
@@ -25,6 +26,7 @@ const start = object({
   project: NAME,
   /** It makes the request safe to repeat. */
   id: matching("an id", /^[\w-]{1,48}$/),
+  /** The number of the project's last operation when the command made its plan; 0 if none. */
   after: integer(0),
   kind: oneOf("deploy", "rollback", "restore"),
   steps: array(STEP, STEPS),

@@ -31,7 +31,7 @@ export function appliedSecrets(server: ServerSettings): Record<string, string> {
   return { [APPLIED_SECRET]: encode(server), [PASSWORD_SECRET]: server.password };
 }
 
-/** Those of a server that is to get them. After a failure, it then matches no file. */
+/** The secrets while a change is pending. If it fails, `changing` makes the next deploy retry. */
 export function wantedSecrets(server: ServerSettings): Record<string, string> {
   return {
     ...appliedSecrets(server),

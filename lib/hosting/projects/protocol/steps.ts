@@ -1,3 +1,7 @@
+/**
+ * The steps of a project's deploy, rollback or restore, which a command plans for the master. A
+ * *server* is the replicated PostgreSQL that replaces a Compose *service* with `replicated`.
+ */
 import { ClusterError, type Need, needToDeploy } from "../../../base/core/mod.ts";
 import {
   array,
@@ -36,7 +40,7 @@ const ACTIONS = {
   undeploy: object({}),
   /** Ends a pause, and waits for the programs. */
   resume: object({}),
-  /** Waits for a server's copies. */
+  /** Waits until a server's replicas are ready. */
   "await-server": object({}),
   /**
    * Gives a server the service's settings, user and extensions. `initialize` is for a service

@@ -4,7 +4,7 @@ import type { Activity } from "../../procedures/mod.ts";
 import type { Loaded } from "../../procedures/postgres/mod.ts";
 import type { Action } from "./steps.ts";
 
-/** What an operation is for. */
+/** The kinds of *operation*: a change of a whole project, which the master runs in steps. */
 export type OperationKind = "deploy" | "rollback" | "restore";
 
 /** A line that a step has reported. */
@@ -61,7 +61,7 @@ export interface RestoreSubject {
 export interface Cancellation {
   /** Who has asked for it. */
   readonly by: Author;
-  /** What becomes of a project whose data is half restored: it starts, or stays paused. */
+  /** If only part of the data is restored: `serve` starts the project, `hold` keeps it paused. */
   readonly halfRestored?: "serve" | "hold";
 }
 
@@ -81,7 +81,7 @@ export interface OperationView {
   readonly startedAt: number;
   /** Likewise; `null` while it runs. */
   readonly endedAt: number | null;
-  /** Each follows those that it waits for. */
+  /** In dependency order: a step comes after those that it waits for. */
   readonly steps: readonly StepView[];
   /** Set for the kind `restore`. */
   readonly restore?: RestoreSubject;

@@ -9,7 +9,7 @@ import { isBlank, trimBlanks } from "../blanks.ts";
  */
 export type Tidiness = "tidy" | "untidy" | "ambiguous";
 
-/** Fields with valid names, and with values that are valid and trimmed. */
+/** Alternating names and values. All are valid, and the values are trimmed. */
 export interface FieldBlock {
   readonly fields: string[];
   readonly tidiness: Tidiness;

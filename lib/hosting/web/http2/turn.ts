@@ -1,6 +1,6 @@
 import { DEFAULT_URGENCY } from "./fields.ts";
 
-/** What the scheduler knows of a stream. Only the scheduler changes it. */
+/** An HTTP/2 stream's priority and place in the send queue. Only `Scheduler` changes it. */
 export class Turn {
   /** From 0, the most urgent, to 7. */
   urgency = DEFAULT_URGENCY;

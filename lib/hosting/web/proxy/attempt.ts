@@ -20,7 +20,7 @@ export interface Wait {
   readonly ms: number;
 }
 
-/** One try to have a request served by one worker or member: its connection and its upload. */
+/** One try by an `Exchange` to have a worker or member serve it. Each retry gets a new one. */
 export class Attempt {
   readonly upstream: Upstream;
   /** Whether its connection has served another request before. */
@@ -29,7 +29,7 @@ export class Attempt {
   wasSent = false;
   /** The response's head. It is held back until its body begins, or a timer sends it. */
   incoming: ResponseHead | undefined;
-  /** Set if that response waits for a standby. */
+  /** Set if that response must wait until the volumes' standby copy has the request's writes. */
   hold: ResponseHold | undefined;
   /** Where the response's body comes from: the worker, or a file that is served in its place. */
   source: BodySource | undefined;
@@ -41,7 +41,7 @@ export class Attempt {
   #worker: WorkerConnection | undefined;
   /** When the worker last accepted a part of the request. */
   #sentAt: number;
-  /** The start of the period in which the body must advance, and its bytes until then. */
+  /** When the client's turn began or it last sent `BODY_LEAST_BYTES`, and the bytes until then. */
   #bodySince: number;
   #bodyBytes = 0;
 

@@ -8,7 +8,7 @@ export class GarbageCollector {
   #collect: Promise<() => void> | undefined;
   /** The least memory in buffers since the last collection. */
   #leastBytes = Infinity;
-  #restsUntil = 0;
+  #nextAllowedAt = 0;
 
   /** Collects if enough has piled up. That pauses the process, so call it only under pressure. */
   async sweep(): Promise<void> {
@@ -16,10 +16,10 @@ export class GarbageCollector {
     const { external } = Deno.memoryUsage();
     this.#leastBytes = Math.min(this.#leastBytes, external);
     const startedAt = performance.now();
-    if (external - this.#leastBytes < GARBAGE_BYTES || startedAt < this.#restsUntil) return;
+    if (external - this.#leastBytes < GARBAGE_BYTES || startedAt < this.#nextAllowedAt) return;
     collect();
     const now = performance.now();
-    this.#restsUntil = now + GARBAGE_REST_FACTOR * (now - startedAt);
+    this.#nextAllowedAt = now + GARBAGE_REST_FACTOR * (now - startedAt);
     this.#leastBytes = Deno.memoryUsage().external;
   }
 }

@@ -1,7 +1,7 @@
 import { variesByCoding } from "./accept_encoding.ts";
 
 /** Rules never change these in the proxy's or a login service's answers, which depend on them. */
-const MEANING = /^(?:content-type|location|retry-after|set-cookie|www-authenticate)$/i;
+const ESSENTIAL = /^(?:content-type|location|retry-after|set-cookie|www-authenticate)$/i;
 /** Nor these, or a cache might store the proxy's error page. */
 const CACHING = /(?:cache|surrogate)-control$|expires$/i;
 
@@ -44,6 +44,6 @@ export function siteHeaders(headers: Readonly<Record<string, string | null>>): S
   const rules = Object.entries(headers);
   return {
     program: new HeaderRules(rules),
-    own: new HeaderRules(rules.filter(([name]) => !MEANING.test(name) && !CACHING.test(name))),
+    own: new HeaderRules(rules.filter(([name]) => !ESSENTIAL.test(name) && !CACHING.test(name))),
   };
 }

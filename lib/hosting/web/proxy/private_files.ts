@@ -30,7 +30,7 @@ export function exclusionsOf(
     (exclusions.ruleFor(path, false) !== undefined || exclusions.isGitIgnored(path, false));
 }
 
-/** A large file, such as a video, is not searched. */
+/** Whether a file holds a cluster's token or keys. Large files, like videos, are not searched. */
 export function hasCredential(path: string, size: number): boolean {
   return size <= TEXT_FILE_BYTES &&
     new CredentialSearch().add(readWholeSync(path)).found !== undefined;

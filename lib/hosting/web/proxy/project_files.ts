@@ -11,8 +11,8 @@ import { exclusionsOf, hasCredential } from "./private_files.ts";
 import type { SiteFiles } from "./site_files.ts";
 
 /**
- * The files of a developer's directory, as they are now. As in a release, no link is followed, and
- * what a deploy would not upload is missing.
+ * Serves a static site straight from a developer's directory, when there is no release. As in a
+ * release, no link is followed, and what a deploy would not upload is missing.
  */
 export class ProjectFiles implements SiteFiles {
   readonly #root: string;

@@ -1,8 +1,10 @@
 /**
- * Follows the HTTP/1 messages of a relayed connection (RFC 9112, section 6.3), so that a retiring
- * worker can be stopped between two requests, and a response can wait for a standby. It holds no
- * bytes back and refuses nothing: at the first thing that it does not understand, or that two
- * parsers may read differently, it stops following, and changes nothing from then on.
+ * Follows the HTTP/1 messages of a relayed TCP connection (RFC 9112, section 6.3). With it,
+ * `worker_connections.ts` stops a retiring worker between two requests, and delays the response to
+ * a write (an unsafe method) until the *standby*, the second copy of the volumes, has that write.
+ *
+ * It holds no bytes back and refuses nothing. At the first thing that it does not understand, or
+ * that two parsers may read differently, it gives up, and changes no bytes from then on.
  */
 import { Buffer } from "node:buffer";
 import { type Http1Head, MessageReader } from "../http1/mod.ts";
@@ -16,7 +18,9 @@ const CONNECTION_HEADERS = /\r\n(connection|keep-alive)[ \t]*:(.*(?:\r\n[ \t].*)
 /** The requests and responses of one connection. */
 export class RelayedHttpTracker {
   /**
-   * Whether the last bytes from the server may begin or complete a response to an unsafe method.
+   * Set by `fromServer` if its bytes may tell the client that a write has succeeded, because they
+   * may hold that response's head or its end. The caller must then await the standby before it
+   * passes them on.
    */
   mayAcknowledge = false;
   /** `undefined` once the tracker has given up on this connection. */
@@ -24,11 +28,11 @@ export class RelayedHttpTracker {
     requests: new MessageReader("REQUEST", RELAY_HEAD_BYTES),
     responses: new MessageReader("RESPONSE", RELAY_HEAD_BYTES),
   };
-  /** The requests so far, and those of them whose final response has begun, and has ended. */
+  /** Counts of the requests, of the final responses that have begun, and of those that ended. */
   #requested = 0;
   #answered = 0;
   #completed = 0;
-  /** The requests up to the last one with an unsafe method. */
+  /** The value of `#requested` just after the last request with an unsafe method. */
   #untilUnsafe = 0;
   /** Which of the unanswered requests are HEAD requests, counted from 0. */
   readonly #headRequests = new Set<number>();
@@ -39,7 +43,7 @@ export class RelayedHttpTracker {
     return this.#isBetweenMessages && this.#answered === this.#requested ? "idle" : "busy";
   }
 
-  /** If the tracker gives up during such a response, this stays true. */
+  /** Whether a write's response has not ended yet. It stays true if the tracker then gives up. */
   get awaitsUnsafeResponse(): boolean {
     return this.#completed < this.#untilUnsafe;
   }
@@ -62,12 +66,13 @@ export class RelayedHttpTracker {
     if (this.#requested === 0) this.#readers = undefined;
     const beginsLastResponse = this.#isBetweenMessages && this.#answered === this.#requested - 1;
     const wasAwaited = this.awaitsUnsafeResponse;
-    const edgesBefore = this.#answered + this.#completed;
+    const countBefore = this.#answered + this.#completed;
     this.#follow("responses", bytes);
     const reader = this.#readers?.responses;
-    const mayBeEdge = reader === undefined || reader.stage === "head" || reader.endsAtClose;
-    const hasEdge = this.#answered + this.#completed > edgesBefore;
-    this.mayAcknowledge = wasAwaited && (hasEdge || mayBeEdge);
+    // The counts miss unparsed bytes, part of a head, and a body that ends with the connection.
+    const mayHaveHeadOrEnd = reader === undefined || reader.stage === "head" || reader.endsAtClose;
+    const hasHeadOrEnd = this.#answered + this.#completed > countBefore;
+    this.mayAcknowledge = wasAwaited && (hasHeadOrEnd || mayHaveHeadOrEnd);
     const mayChange = shouldClose && beginsLastResponse && this.#readers !== undefined;
     return mayChange ? withClose(bufferOf(bytes)) : bytes;
   }

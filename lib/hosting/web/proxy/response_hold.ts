@@ -5,10 +5,11 @@ import type { BodySource, ResponseHead } from "./message_types.ts";
 
 /**
  * Holds back the parts of a response from which a client may conclude that its write is stored: the
- * head, the last bytes of a body with a length, and the end. Each needs a confirmation that was
- * requested after it arrived. The middle of a body waits only behind the head.
+ * head, the last bytes of a body with a length, and the end. Each needs a *confirmation* that the
+ * standby (the volumes' second copy) has all writes, requested after that part arrived. The middle
+ * of a body waits only behind the head.
  *
- * The `keeps` methods take a part, and return whether it must wait for `onSettled`.
+ * `ResponseRelay` offers each part to a `keeps` method. On true, it must wait for `onSettled`.
  */
 export class ResponseHold {
   /** Set once the end has arrived. */

@@ -30,13 +30,14 @@ export interface ResponseOwner {
   readonly request: ProxyRequest;
   /** Ends the attempt, and responds in the proxy's own name. */
   answer(answer: OwnAnswer): void;
-  /** The client has got what was held back, except for `trailers`, if the end has arrived. */
+  /** Called once a held response is written. With `trailers` it has ended, so finish it. */
   onReleased(trailers: string[] | undefined): void;
 }
 
 /**
- * Decides when a response reaches the client, and under which header rules. One that waits for a
- * standby keeps its attempt in flight, so the drain of its worker waits too.
+ * Passes a worker's response to the `ResponseWriter` of one `Exchange`, with the site's header
+ * rules. If the application has a waiting *standby* (a second copy of its volumes), the response to
+ * a write is held until that has the data. The attempt stays in flight, so a drain waits too.
  */
 export class ResponseRelay {
   readonly #context: ResponseContext;

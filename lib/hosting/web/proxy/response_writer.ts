@@ -14,7 +14,10 @@ export interface ResponseTreatment {
   readonly closes: boolean;
 }
 
-/** Writes the response to one request, as fast as the client reads it. */
+/**
+ * Writes the response to one request for its `Exchange`, as fast as the client reads it. A *tunnel*
+ * is the connection after a 101, such as a WebSocket. The exchange calls `sweep` periodically.
+ */
 export class ResponseWriter {
   /** 0 until the response has begun. */
   status = 0;
@@ -28,7 +31,7 @@ export class ResponseWriter {
   #bodyBytes = 0;
   /** Set if the body is compressed. */
   #compressed: GzipBody | undefined;
-  /** Since when the client has not read while the response waits for it, and what is paused. */
+  /** Since when the client's buffer has been full, and the source that was paused for that. */
   #blockedSince: number | undefined;
   #pausedSource: BodySource | undefined;
   /** When the response, or the client's direction of a tunnel, ended. The rest must follow. */
@@ -48,7 +51,6 @@ export class ResponseWriter {
     return this.#compressed?.sentBytes ?? this.#bodyBytes;
   }
 
-  /** Where the body goes. */
   get #output(): Pick<ProxyResponse, "write" | "end" | "cut"> {
     return this.#compressed ?? this.#response;
   }
@@ -163,7 +165,6 @@ export class ResponseWriter {
     this.#response.refuse?.();
   }
 
-  /** Frees what it holds. */
   close(): void {
     this.#pausedSource = undefined;
     this.#compressed?.close();

@@ -10,7 +10,10 @@ interface Wait extends PromiseWithResolvers<boolean> {
   readonly since: number;
 }
 
-/** Asks the node whether the standbys of applications have what their workers have written. */
+/**
+ * Lets the proxy hold the response to a write until the application's *standby*, the copy of its
+ * volumes on another member, has the data. The proxy is a separate process, so it asks the node.
+ */
 export class StandbyWaits {
   /** The applications whose responses wait. */
   apps: readonly { readonly app: string }[] = [];
@@ -30,8 +33,8 @@ export class StandbyWaits {
   }
 
   /**
-   * Held responses wait for all that is written meanwhile, so a large upload yields to the oldest
-   * of them. `resume` is called when that has been settled.
+   * Pauses a large upload until the application's oldest query is settled, and then calls `resume`.
+   * Otherwise the upload would keep adding data that the held responses have to wait for.
    */
   pace(app: string | undefined, upload: { isYielding: boolean }, resume: () => void): void {
     const held = this.#sent.values().find((wait) => wait.app === app);

@@ -8,7 +8,7 @@ import {
 
 /** The memory budget from which HTTP/2 uploads borrow to enlarge their flow-control windows. */
 export class WindowLoans {
-  /** It has only the addresses with a loan. */
+  /** The bytes lent to each client address. One without a loan has no entry. */
   readonly #byAddress = new Map<string, number>();
   #total = 0;
 

@@ -15,7 +15,11 @@ export interface ProgramOwner {
   replace(order: "reload" | "restart"): Promise<void>;
 }
 
-/** A program as users and operators hold it. It follows the program from version to version. */
+/**
+ * The object through which a program gets *orders*: start, stop, restart or reload. A deploy
+ * replaces the `RunningProgram` (a *version*), so each call looks up the current one.
+ * `orderForGood` also stores the order, so that it outlasts a restart of the node.
+ */
 export function programHandle(
   last: RunningProgram,
   host: ProgramHost,
@@ -68,7 +72,7 @@ export function programHandle(
     },
     reload: () => order("reload"),
     restart: async () => void await orderForGood("restart"),
-    // The code that has started the program does so again when the node restarts.
+    // Not stored: the code that has started the program does so again when the node restarts.
     stop: () => order("stop"),
   };
 }

@@ -15,8 +15,8 @@ import { holdMsFor } from "./web_workers.ts";
 
 /**
  * Replaces a node's programs with new versions, for a deploy, a reload or a restart: a *switch*. In
- * a *trial*, the old versions come back if the new ones fail. A *group* of programs runs only on
- * the member that holds its lock.
+ * a *trial*, the old versions come back if the new ones fail. An *owner* is an application or the
+ * node itself. A *group* of programs runs only on the member that holds its lock.
  */
 export class ProgramSwitches {
   readonly #host: ProgramHost;
@@ -38,22 +38,22 @@ export class ProgramSwitches {
   }
 
   /** Reloads or restarts a program: by a new version if it can be tried, otherwise in place. */
-  async replace(name: string, order: "reload" | "restart", hasTurn = false): Promise<void> {
+  async replace(name: string, order: "reload" | "restart", isSerialized = false): Promise<void> {
     const program = this.#versions.require(name, "RELOAD_FAILED");
     const { plan, plan: { app, replace, http, group, supervision } } = program;
     const isReload = order === "reload";
     const isUp = ["running", "crash-looping"].includes(program.view().state);
-    // `isWhole` means a new version with a trial: for a program with `replace` (stop the old one
-    // first), or a server outside a group. Development has none, since a trial could overlap with
-    // `becomeAtOnce`, which does not wait for earlier switches.
+    // A trial is for a program with `replace` (stop the old one first), or a server outside a
+    // group. Development has none: it could overlap with `becomeAtOnce`, which waits for nothing.
     const isServer = http !== undefined || isRelayedServer(program);
-    const isWhole = (replace ?? (group === undefined && isServer)) && !supervision.isDevelopment;
-    if (isWhole && !hasTurn) {
+    const needsTrial = (replace ?? (group === undefined && isServer)) && !supervision.isDevelopment;
+    if (needsTrial && !isSerialized) {
       return await this.#inTurn(app?.name, () => this.replace(name, order, true));
     }
     const reread = withEnvFile(this.#host.processes, plan);
-    if (isWhole && isUp) {
-      // A site that is exposed already still needs its reloads, as for a renewed certificate.
+    if (needsTrial && isUp) {
+      // `mustBeClosed` fails a protected site's trial if other machines can reach its workers. One
+      // that is exposed already still needs its reloads, as for a renewed certificate.
       const mustBeClosed = program.web?.exposedAt === undefined;
       const policy = isReload ? "health" : "start";
       return void await this.#switch([program], [reread], [reread], policy, { mustBeClosed });
@@ -196,9 +196,7 @@ export class ProgramSwitches {
     }
   }
 
-  /**
-   * Does all that can fail for the programs that keep their workers, and so follow at the commit.
-   */
+  /** Prepares the programs that change but keep their workers, so that the commit cannot fail. */
   async #prepareInPlace(
     old: readonly RunningProgram[],
     changed: readonly ProgramPlan[],

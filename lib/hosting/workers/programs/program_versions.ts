@@ -15,7 +15,7 @@ export class ProgramVersions {
   /** What each application ran before its last deploy, which a failed rollout goes back to. */
   readonly earlier = new Map<string | undefined, readonly RunningProgram[]>();
   readonly #current = new Map<string, RunningProgram>();
-  /** The same by owner, once it has been asked for since the last change. */
+  /** A cache of `#current` by application, which every change clears. */
   #byOwner: Map<string | undefined, readonly RunningProgram[]> | undefined;
   readonly #host: ProgramHost;
   readonly #groups = new Map<string, ProgramGroup>();

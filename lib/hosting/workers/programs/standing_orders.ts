@@ -1,7 +1,8 @@
 /**
- * Makes `muster stop` last until `muster start`. A member keeps the last order for each of its
- * programs in its data directory. Members exchange the orders that were meant for all of them, so
- * one that was down or cut off follows too. None of this needs a master or a quorum.
+ * Makes `muster stop` last until `muster start`. A member keeps the last *order* (stop or start)
+ * for each of its programs in its data directory. Members exchange the *shared* orders, which were
+ * meant for all of them, so one that was down or cut off follows too. The later order wins. None of
+ * this needs a master or a quorum.
  */
 import {
   diskMessageOf,
@@ -24,7 +25,7 @@ const FILE = "orders.json";
 export interface OrderPeers {
   /** Those that are alive. */
   alive(): NodeId[];
-  /** Whether a member may vote. The orders that others report do not count. */
+  /** Whether a member may vote. Orders that are reported by any other member are ignored. */
   isTrusted(member: NodeId): boolean;
   /** Calls a member. */
   call(member: NodeId, service: string, body: Json, timeoutMs: Millis): Promise<unknown>;
@@ -85,7 +86,7 @@ export class StandingOrders {
     return this.#entries.get(program)?.isStopped;
   }
 
-  /** Notes that a program is on this member. Older orders are for another of the same name. */
+  /** Registers a program. Earlier orders were for a former one of that name, and are ignored. */
   add({ name, app, supervision }: ProgramPlan, isStopped: boolean): void {
     if (this.#entries.has(name) || supervision.isDevelopment) return;
     const at = this.#node.ports.clock.wallTime();

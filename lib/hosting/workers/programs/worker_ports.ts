@@ -7,7 +7,7 @@ import { createServer, type Server } from "node:net";
 import { FIRST_WORKER_PORT, LAST_WORKER_PORT } from "../limits.ts";
 
 const HOST = "127.0.0.1";
-/** The last port is for the locks. */
+/** The ports to hand out. `LAST_WORKER_PORT` is not one, since `lockPort` listens on it. */
 const COUNT = LAST_WORKER_PORT - FIRST_WORKER_PORT;
 
 /** The ports that a node's workers were given. Each looks free until its worker has bound it. */

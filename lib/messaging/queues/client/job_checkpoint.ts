@@ -3,8 +3,9 @@ import { type Delivery, RESULT_BYTES } from "../protocol/mod.ts";
 import type { JobHolder, JobWriter } from "./job_writer.ts";
 
 /**
- * The checkpoint of one run. While the handler does not look at it, the engine's copy differs only
- * by the writes on their way, so a step sends just its own key.
+ * A running job's *checkpoint*: the JSON value from which a retry resumes. `extend` sends only new
+ * keys, which is safe only while our copy matches the stored one. A handler that reads
+ * `job.checkpoint` could change it in place, so any access forces the next write to be a `save`.
  */
 export class JobCheckpoint {
   readonly #job: Pick<Delivery, "checkpoint">;

@@ -37,7 +37,9 @@ export interface Share {
 }
 
 /**
- * Steers one queue's jobs away from the consumers that fail them, as long as another one is healthy.
+ * Steers one queue's jobs away from the consumers that fail them, while another one is healthy. The
+ * master calls `share` for each *take*: a consumer's request for jobs, which also *settles*
+ * (reports the outcome of) earlier ones. A failing consumer *rests*, without jobs, between tries.
  * See "Failing consumers" in docs/reference/queues.md. A new master learns their health again.
  */
 export class ConsumerHealth {
@@ -69,12 +71,12 @@ export class ConsumerHealth {
     return Math.max(0, restsSince + restMs - this.#clock.now());
   }
 
-  /** The share of a take that is about to be proposed with these settlements, at cluster time `now`. */
+  /** Limits a take that is about to be proposed with these settlements, at cluster time `now`. */
   share(consumer: Consumer, max: number, settle: readonly Settlement[], now: Millis): Share {
     const health = this.#healthOf(consumer);
     const failed = settle.filter(({ action }) => isFailure(action));
-    const isSpotless = health.failures + failed.length + this.#failedBy.size === 0;
-    if (max === 0 || isSpotless || !this.#hasHealthyPeer(consumer)) return { max };
+    const hasNoFailures = health.failures + failed.length + this.#failedBy.size === 0;
+    if (max === 0 || hasNoFailures || !this.#hasHealthyPeer(consumer)) return { max };
     const hasSuccess = settle.some(({ action }) => isSuccess(action));
     // Its next take finds these failures counted.
     if (!hasSuccess && (failed.length > 0 || this.restMs(consumer) > 0)) return { max: 0 };

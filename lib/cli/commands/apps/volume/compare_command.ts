@@ -24,7 +24,10 @@ const REASONS: Readonly<Record<Exclude<Difference["state"], "missing">, string>>
   blocked: "the volume has a file or link in place of the directory",
 };
 
-/** `muster volume compare`. */
+/**
+ * `muster volume compare`. The member that has the volume in use (`holder`) compares it with files
+ * that were set aside: a *previous* copy has an id, and an *old* one is what a move left behind.
+ */
 export const compareCommand: Command = {
   name: "volume compare",
   summary: "show or fetch the files that a previous copy has and the volume lacks",
@@ -88,7 +91,7 @@ export const compareCommand: Command = {
   },
 };
 
-/** The copies that are not in use. An old one has no id. */
+/** The unused copies, with those first that a failover, a crash or an emptying has left. */
 export function likeliestFirst(
   view: VolumeView,
 ): (Pick<PreviousCopyView, "member"> & { readonly id?: string })[] {

@@ -1,4 +1,4 @@
-/** Follows a volume while it changes members. */
+/** Polls the master until a volume's move, adoption or conversion ends, and prints its progress. */
 import type {
   StandbyFailover,
   VolumeList,

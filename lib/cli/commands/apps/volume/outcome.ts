@@ -1,4 +1,7 @@
-/** Says where a volume is after a command, and whether its programs run there. */
+/**
+ * The last stage of `muster volume move`, `adopt` and `restore`: waits for the programs, and prints
+ * where the volume is. A *previous copy* is what a restore or move has set aside.
+ */
 import {
   standbyText,
   type VolumeCopyView,

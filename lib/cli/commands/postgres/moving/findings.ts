@@ -1,4 +1,4 @@
-/** What the survey of a PostgreSQL service can find, and the words for it. */
+/** What `survey.ts` can find that blocks or affects a move of data to a replicated server. */
 
 const NO_SUPERUSER = "the service will have no superuser";
 const COMMAND = "put it into the service's command as -c NAME=VALUE";

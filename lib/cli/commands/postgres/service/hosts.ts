@@ -5,7 +5,7 @@ import type { PostgresService, ServiceRefusal } from "./model.ts";
 /** What each eligible host has installed, by its name. */
 export type Hosts = ReadonlyMap<string, HostSoftware>;
 
-/** This and the next equal the bounds in `requirements.py`. */
+/** This and `OLDEST_PATRONI` must equal the bounds in `requirements.py`. */
 const OLDEST_MAJOR = 15;
 /** Earlier versions can lose commits in a failover. */
 export const OLDEST_PATRONI = "4.0.7";

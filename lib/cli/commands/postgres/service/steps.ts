@@ -1,4 +1,4 @@
-/** Checks and uploads a service's server, which the master then sets up. */
+/** Checks and uploads the PostgreSQL server that replaces a `replicated` Compose service. */
 import { ClusterError, messageOf } from "../../../../base/core/mod.ts";
 import {
   type AppView,

@@ -41,7 +41,7 @@ export class GzipBody implements Pick<ProxyResponse, "write" | "end" | "cut"> {
   /** Limits how long gathered bytes, or the held head, wait for more of the body. */
   #timer: ReturnType<typeof setTimeout> | undefined;
   #isScheduled = false;
-  #isDue = false;
+  #hasTimerFired = false;
   /** The size of the piece that is with the threads, or 0. */
   #deflatingBytes = 0;
   #isClientBlocked = false;
@@ -91,7 +91,7 @@ export class GzipBody implements Pick<ProxyResponse, "write" | "end" | "cut"> {
     if (this.#hasRoom) this.#onRoom();
   }
 
-  /** Writes nothing more. */
+  /** Stops all work, without ending the response. */
   close(): void {
     this.#isClosed = true;
     clearTimeout(this.#timer);
@@ -127,20 +127,20 @@ export class GzipBody implements Pick<ProxyResponse, "write" | "end" | "cut"> {
       if (this.#head && bytes < COMPRESSED_LEAST_BYTES) this.#sendPlain(this.#head);
       else if (bytes > 0) this.#deflate();
       else this.#send();
-    } else if (this.#isDue && bytes > 0) this.#deflate();
-    else if (this.#isDue) this.#sendHeadAlone();
-    else if (bytes > 0 || this.#head) this.#timer ??= setTimeout(this.#onDue, GZIP_GATHER_MS);
+    } else if (this.#hasTimerFired && bytes > 0) this.#deflate();
+    else if (this.#hasTimerFired) this.#sendHeadAlone();
+    else if (bytes > 0 || this.#head) this.#timer ??= setTimeout(this.#onTimer, GZIP_GATHER_MS);
   }
 
-  readonly #onDue = (): void => {
-    this.#isDue = true;
+  readonly #onTimer = (): void => {
+    this.#hasTimerFired = true;
     this.#advance();
   };
 
   #stopTimer(): void {
     clearTimeout(this.#timer);
     this.#timer = undefined;
-    this.#isDue = false;
+    this.#hasTimerFired = false;
   }
 
   readonly #deflate = (): void => {
