@@ -32,8 +32,12 @@ import { savedWith, undecodableNote } from "./notes.ts";
 import { NO_PIPEFAIL, withPipefail } from "./pipefail.ts";
 import { noSpaceMessage, type RoomGuard, withRoom } from "./room.ts";
 
-/** Gives all files to root. It skips those that root owns, since any `chown` clears setuid. */
-const CHOWN_TO_ROOT = "find . ( ! -user 0 -o ! -group 0 ) -exec chown -h 0:0 {} +".split(" ");
+/**
+ * Gives other users' trees to root. It skips root's own files, since any `chown` clears setuid. No
+ * link is an argument of `chown`, since that of uutils 0.8 would follow it despite `-h`.
+ */
+const CHOWN_TO_ROOT = "find . ( ! -user 0 -o ! -group 0 ) ! -type l -prune -exec chown -hR 0:0 {} +"
+  .split(" ");
 /** The start of a line of a `backup` command's output that becomes a note of the run. */
 const WARNING_PREFIX = "muster: warning: ";
 

@@ -95,20 +95,30 @@ Deno.test("a host that cannot have a pool says why, and claims none", { ignore }
   }
 });
 
+/** Like that of uutils 0.8, this `chown` follows an argument that is a link to a directory. */
+const FOLLOWING_CHOWN = `mkdir /run/bin; PATH=/run/bin:$PATH
+  echo 'for each; do shift; [ ! -d "$each" ] || each=$each/; set -- "$@" "$each"; done
+    exec /bin/chown "$@"' | install /dev/stdin /run/bin/chown`;
+
 Deno.test("a new node adopts volumes, and the pool's files keep their owners", {
   ignore,
 }, async () => {
   const owners = await onHost(`cd /var/lib; mkdir -p muster/volumes/db; cd muster
-    touch volumes/root volumes/db/rows volumes/db/key; chown -R 500:600 .
+    mkdir /run/outside; ln -s /run/outside volumes/db/link
+    touch volumes/root volumes/db/rows volumes/db/key; chown -hR 500:600 .
     chown 100998:100998 volumes/db volumes/db/rows; chown 500:100041 volumes/db/key
     chown 0:0 volumes/root
-    (eval "$(echo "$STEPS" | sed '/^# Runs the step/,$d')"; node_directory /var/lib/muster)
-    stat -c '%n %u:%g' . volumes/root volumes/db volumes/db/*`);
+    (eval "$(echo "$STEPS" | sed '/^# Runs the step/,$d')"
+      ${FOLLOWING_CHOWN}
+      node_directory /var/lib/muster)
+    stat -c '%n %u:%g' . volumes/root volumes/db volumes/db/* /run/outside`);
   assertEquals(owners.split("\n"), [
     ". 990:980",
     "volumes/root 990:980",
     "volumes/db 100998:100998",
     "volumes/db/key 990:100041",
+    "volumes/db/link 990:980",
     "volumes/db/rows 100998:100998",
+    "/run/outside 0:0",
   ]);
 });

@@ -48,10 +48,15 @@ node_directory() {
 }
 
 # take_files DIRECTORY uid|gid OWNER. The pool's IDs are above 65535. The directory itself comes
-# last, so that a repeated step continues.
+# last, so that a repeated step continues. No link is an argument of `chown`, since that of uutils
+# 0.8 would follow it despite -h.
 take_files() {
-  find "$1/" -depth \( "-$2" -65536 -o "-$2" "$(stat -Lc "%${2%id}" "$1")" \) \
-    -exec chown -h "$3" {} +
+  if [ "$2" = uid ]; then format='%U\n'; else format=':%G\n'; fi
+  top=$(stat -Lc "%${2%id}" "$1")
+  for old in $(find "$1/" \( "-$2" -65536 -o "-$2" "$top" \) -printf "$format" | sort -u); do
+    find "$1/" -mindepth 1 -maxdepth 1 ! -type l -exec chown -hR "--from=$old" "$3" {} +
+  done
+  chown "$3" "$1/"
 }
 
 as_node() { setpriv --reuid=muster --regid="$(id -g muster)" --init-groups -- "$@" 9>&-; }
