@@ -30,11 +30,11 @@ export function movesOf(app: PlannedServer, restarts: readonly string[]): MoveRe
 
 /** The plan's first line. */
 export function moveLine({ service, server, bytes, restarts, pauseMs }: MoveReport): string {
-  const again = restarts.length > 0
-    ? `, and then start; ${restarts.join(", ")} with the new release`
+  const newRelease = restarts.length > 0
+    ? `. The new release of ${restarts.join(", ")} starts when the pause ends`
     : "";
   return `The site may pause for about ${formatAge(pauseMs)}: the clients of ${service} stop ` +
-    `while its ${formatBytes(bytes)} of data move to ${server}${again}`;
+    `while its ${formatBytes(bytes)} of data move to ${server}${newRelease}`;
 }
 
 /** What happens to a server that is being set up, or to any in a dry run. */

@@ -155,6 +155,6 @@ Deno.test("a changed client starts its new release within the pause of a move", 
   assertMatch(planOf(example, { web: { isUnchanged: true } }).text, /^.* 42s: .* pg-shop-db\n/);
   assertMatch(
     planOf(example, {}).text,
-    /^.* 42s: .* pg-shop-db, and then start; web with the new release\n/,
+    /^.* 42s: .* pg-shop-db\. The new release of web starts when the pause ends\n/,
   );
 });
