@@ -1,17 +1,23 @@
+/** Lets backups work while the master, which sends the jobs, or a member runs Muster 0.8.0. */
 import { CLUSTER_VERSION, versionIn } from "../core/mod.ts";
 
-/** In a member's description. Without it, a 0.8.0 master has earlier releases stored unverified. */
+/**
+ * Part of a member's reply to the job `describe`. A 0.8.0 master takes a member without it for an
+ * older one, and does not ask it to verify an application's earlier releases.
+ */
 export const BACKUP_JOBS_REVISION = { revision: 2 } as const;
 
 /**
- * Whether the job `save-release` names the kept releases itself, and so omits `earlier`. A 0.8.0
- * master does that if the member has failed to describe itself. Nothing may then count as checked.
+ * Whether the master has put `kept=` tags in a `save-release` job, which backs up an application's
+ * releases. Those tags list the releases in the snapshot. Normally the member adds them, and
+ * `checked=1`, after verifying the live release and those in the job's `earlier` field. If its
+ * `describe` failed, a 0.8.0 master sends the tags instead of that field, so it must add neither.
  */
 export function hasUnverifiedTags(tags: readonly string[]): boolean {
   return tags.some((tag) => tag.startsWith("kept="));
 }
 
-/** The newest manifest format that 0.8.0 reads. Runs have it until the cluster version rises. */
+/** The newest manifest format that 0.8.0 reads. Backups use it until the cluster version rises. */
 export const PREVIOUS_MANIFEST_FORMAT = 3;
 
 /**

@@ -109,10 +109,11 @@ export const VOLUMES_SERVICE = tableService("muster.apps-volumes", { from: "vote
     reply: reply<string | null>("A warning, if there is one"),
   },
   /**
-   * The target's stream of a move. Its one chunk is the grant for rounds from the member `peer`.
+   * Has the target of a move accept rounds from the source, `peer`. It streams back one *grant*: a
+   * random id that authorizes those rounds. The master passes that to the source, in `send`.
    */
   "receive": { request: object({ ...place, marker }, { peer: string }), reply: nothing },
-  /** The source's stream of a move. Only a master of 0.8.0 names no `peer`. */
+  /** Has the source send rounds to the target, `peer`. Only a master of 0.8.0 names no `peer`. */
   "send": { request: object({ ...place, marker }, { peer: string, grant: id }), reply: nothing },
   /** Waits for the programs to stop, as the first step of a `Replacement`. */
   "release": marked,
@@ -131,6 +132,7 @@ export const VOLUMES_SERVICE = tableService("muster.apps-volumes", { from: "vote
     request: object({ ...place, bytes: integer(0) }),
     reply: reply<string[]>("The `UID:GID` that each of the volume's programs has as its one user"),
   },
+  /** Whether the first start on a volume, such as a database's initialization, has succeeded. */
   "setup": { request: object(place), reply: reply<SetupState>() },
   /** Whether a standby's files are left. */
   "has-rounds": { request: object({ app: name }), reply: reply<boolean>() },
@@ -147,7 +149,7 @@ export type VolumeReply<Op extends VolumeRequest["op"]> = ReplyIn<
   (typeof VOLUMES_SERVICE extends TableService<infer Table> ? Table : never)[Op]
 >;
 
-/** The rounds of a move, from its source to its target. Either may be unable to vote. */
+/** A round of a move, from source to target. Any member may call, with the grant of `receive`. */
 export const MOVE_SERVICE = singleService("muster.apps-move", { from: "member" }, {
   request: object({ grant: id, number: integer(1) }),
   reply: nothing,
@@ -185,7 +187,11 @@ export const UNWRITABLE = "are on a disk that refuses writes";
 /** Why a holder's files cannot be used. It completes the sentence "Its files …". */
 type FilesLoss = "are missing" | "are older than the standby's" | typeof UNWRITABLE;
 
-/** The master takes a holder's report, and answers whether its lease is granted. */
+/**
+ * The holder of an application with a standby reports to the master, which answers whether its
+ * *lease* is renewed. When a lease expires, the holder kills the processes that use the volumes, so
+ * the standby can take over without there being two writers.
+ */
 export const LEASE_SERVICE = singleService("muster.apps-lease", { from: "member" }, {
   request: object({
     app: name,
@@ -217,7 +223,10 @@ export const LEASE_SERVICE = singleService("muster.apps-lease", { from: "member"
       /** Set if the standby or the connection to it has failed. */
       isRemote: flag as Shape<true | undefined>,
     }),
-    /** With `wait`: `true` claims that the standby is in sync, and `false` asks to end that. */
+    /**
+     * Only with the standby's option `wait`, by which responses wait until it has their writes.
+     * `true` claims that it has every acknowledged write; `false` asks to stop waiting for it.
+     */
     isInSync: boolean,
     /** The file that has lately made responses wait for long. */
     slowFile: object({ path: message, bytes: integer(0) }),

@@ -18,7 +18,7 @@ import {
 } from "./limits.ts";
 import type { Surveyor, SurveyParts } from "./surveyor.ts";
 
-/** Returns the master's memory, and wakes its watch: at once with `isAlarm`. */
+/** Returns the master's memory, and wakes its watch. `isAlarm` skips the delay before a survey. */
 const HEALTH_SERVICE = singleService("muster.health", { from: "anyone" }, {
   request: object({}, { isAlarm: boolean, isRelayed: boolean }),
   reply: reply<HealthMemory>(),
@@ -26,8 +26,13 @@ const HEALTH_SERVICE = singleService("muster.health", { from: "anyone" }, {
 });
 
 /**
- * Schedules the master's *surveys* (health checks of the whole cluster), which stop while nothing
- * is wrong and nobody asks. Every member serves the *memory*: when each open problem began.
+ * Schedules the master's *surveys* (health checks of the whole cluster). Every member serves the
+ * *memory*: when each open problem began. Alerts call `survey` themselves. Otherwise the watch is:
+ *
+ * - awake while a program is down, and for `AWAKE_MS` after a health request, a metrics scrape or
+ *   an `alarm`. It surveys every `SURVEY_MS`, or less often with many applications.
+ * - slow while only other problems are open. It surveys every `SLOW_SURVEY_MS`.
+ * - asleep the rest of the time, with no surveys.
  */
 export class HealthWatch implements Part {
   /** The part's name. */
@@ -41,7 +46,7 @@ export class HealthWatch implements Part {
   readonly #role: MasterRole<Surveyor>;
   #surveying: Promise<Health> | undefined;
   #surveyedAt: Millis = -Infinity;
-  #askedAt: Millis = -Infinity;
+  #wokenAt: Millis = -Infinity;
   #next: { readonly at: Millis; readonly timer: Timer } | undefined;
   #isStopped = false;
 
@@ -74,15 +79,15 @@ export class HealthWatch implements Part {
     });
   }
 
-  /** Has the master look soon, because this member sees something that may be an outage. */
+  /** Asks the master for a survey soon, because this member sees a possible outage. */
   alarm(): void {
     void this.#fetchMemory({ isAlarm: true });
   }
 
-  /** Keeps the results fresh for somebody who looks at them. */
+  /** Keeps the watch awake, and plans a survey in `delayMs`, but not too soon after the last. */
   wake(delayMs: Millis = SURVEY_MS): void {
-    this.#askedAt = this.#now;
-    this.#plan(Math.max(this.#now + delayMs, this.#surveyedAt + this.#paceMs));
+    this.#wokenAt = this.#now;
+    this.#planNoLaterThan(Math.max(this.#now + delayMs, this.#surveyedAt + this.#awakeIntervalMs));
   }
 
   /** The master's last result, unless the watch has slept since. */
@@ -111,7 +116,7 @@ export class HealthWatch implements Part {
     return this.#role.current?.memory ?? this.#parts.table.copy.memory;
   }
 
-  get #paceMs(): Millis {
+  get #awakeIntervalMs(): Millis {
     return Math.max(SURVEY_MS, this.#parts.apps.records.size * SURVEY_MS_PER_APP);
   }
 
@@ -136,12 +141,12 @@ export class HealthWatch implements Part {
     this.#next?.timer.cancel();
     this.#next = undefined;
     const { open, outages } = this.#memory;
-    const isAwake = this.#now - this.#askedAt < AWAKE_MS || outages.length > 0;
-    if (isAwake) this.#plan(this.#now + this.#paceMs);
-    else if (open.length > 0) this.#plan(this.#now + SLOW_SURVEY_MS);
+    const isAwake = this.#now - this.#wokenAt < AWAKE_MS || outages.length > 0;
+    if (isAwake) this.#planNoLaterThan(this.#now + this.#awakeIntervalMs);
+    else if (open.length > 0) this.#planNoLaterThan(this.#now + SLOW_SURVEY_MS);
   }
 
-  #plan(at: Millis): void {
+  #planNoLaterThan(at: Millis): void {
     const { consensus, node: { ports: { clock } } } = this.#parts;
     if (this.#isStopped || !consensus.isLeading || at >= (this.#next?.at ?? Infinity)) return;
     this.#next?.timer.cancel();

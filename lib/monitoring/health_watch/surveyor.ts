@@ -37,15 +37,15 @@ export class Surveyor {
   /** The result of the last survey. */
   health: Health | undefined;
   readonly #parts: SurveyParts;
-  readonly #over: AbortSignal;
+  readonly #termEnded: AbortSignal;
   readonly #counters = new CounterSamples();
   #isSaving = false;
 
   /** `memory` must come from a linearizable read, to include all that the last master saved. */
-  constructor(parts: SurveyParts, memory: HealthMemory, over: AbortSignal) {
+  constructor(parts: SurveyParts, memory: HealthMemory, termEnded: AbortSignal) {
     this.#parts = parts;
     this.memory = memory;
-    this.#over = over;
+    this.#termEnded = termEnded;
   }
 
   /** Assesses a new snapshot, and remembers the result. Throws without a quorum. */
@@ -56,7 +56,8 @@ export class Surveyor {
     const snapshot = await takeSnapshot(this.#access(), clock, known);
     // A master that is cut off must not report the healthy majority as down.
     await table.read();
-    this.#over.throwIfAborted();
+    this.#termEnded.throwIfAborted();
+    // Trends are faults that show only over minutes: steady 5xx replies, or a restarting proxy.
     const trends = this.#counters.trendsAt(clock.now(), snapshot);
     const health = this.health = assess({ ...snapshot, memory: { ...this.memory, trends } });
     const { memory, changes } = remember(this.memory, health);
@@ -69,6 +70,8 @@ export class Surveyor {
   async #save(memory: HealthMemory): Promise<void> {
     const { table, version } = this.#parts;
     const isSaved = JSON.stringify(memory) === JSON.stringify(table.copy.memory);
+    // Members of 0.8 lack the table. From cluster version 9 on, all are known to have it, which
+    // `isKnown` tells Raft, so that the first write succeeds even while a replica is down.
     if (isSaved || this.#isSaving || version.known < 9) return;
     this.#isSaving = true;
     await table.propose({ type: "health-write", ...memory }, /* isKnown */ true).catch(() => {});
@@ -80,14 +83,14 @@ export class Surveyor {
     const { node: { id }, members, rpc, consensus } = this.#parts;
     const client: SurveyAccess["client"] = {
       call: ({ node = id, service, body = null, timeoutMs = SURVEY_CALL_MS }) =>
-        rpc.client.call(node, { service, body, timeoutMs, signal: this.#over }),
+        rpc.client.call(node, { service, body, timeoutMs, signal: this.#termEnded }),
     };
     return {
       timeoutMs: SURVEY_CALL_MS,
       client,
       async ask({ type }) {
         if (type === "members") return { ...members.all() };
-        // With the etcd backend, this checks etcd's health, which the status includes.
+        // Only the etcd backend has `look`. It checks etcd's health, which the status includes.
         await consensus.look?.();
         return await client.call({ service: "muster.node", body: { type } }) as JsonObject;
       },

@@ -54,7 +54,12 @@ export class VolumeSeeds {
   }
 
   /**
-   * Fills a volume if it is new. That replaces its directory, so it throws if `running` uses it.
+   * Fills a volume if it is new: copies the files to a scratch directory, which then replaces the
+   * volume's. It skips applications without an image, and an operator's own mount (`source`).
+   *
+   * @param running the live release, if it keeps running: during `migrate`, or while two releases
+   * overlap, as when a program is added. If it uses the volume, this throws, and advises a deploy
+   * with neither, which seeds after the old programs have stopped.
    */
   async seed(
     release: ReleaseContents,
@@ -78,7 +83,8 @@ export class VolumeSeeds {
       signal,
     };
     const writes = usesOf(release, name).filter((use) => !use.isReadOnly);
-    const writer = this.#userOf(release, writes, options);
+    // If root owns the top directory, this user gets it, so that it can create files there.
+    const writer = this.#nonRootUserOf(release, writes, options);
     const fill = copier && (async (directory: string) => {
       if (Object.hasOwn(running?.application.volumes ?? {}, name)) {
         throw new Error(
@@ -96,7 +102,7 @@ export class VolumeSeeds {
       await removeMountPoints({ ...tools, directory: volume });
     });
     await this.#seeding.run(() => volumes.seed(place, fill));
-    // It stays new and empty if there was nothing to copy.
+    // With nothing to copy, the volume keeps its own empty directory, so the writer needs that one.
     if (writer === undefined || volumes.disk.isSeeded(place)) return;
     await takeFromRoot({ ...tools, directory: volumes.disk.directoryOf(place) }, writer);
   }
@@ -117,8 +123,8 @@ export class VolumeSeeds {
     };
     const source = posix.join(await store.materialize(stored), volume.seed);
     const isEmpty = (await disk.files.list(source)).length === 0;
-    // A release's files have no owners of their own.
-    const owner = this.#userOf(release, usesOf(release, name), volume);
+    // A release's files have no owners, so all go to one user, even one that only reads them.
+    const owner = this.#nonRootUserOf(release, usesOf(release, name), volume);
     if (isEmpty && owner === undefined) return undefined;
     return {
       image,
@@ -148,8 +154,11 @@ export class VolumeSeeds {
     return { image, copy: (files, directory) => copyFromImage(files, path, directory) };
   }
 
-  /** With real users: the first of a volume's users that does not start as root, or `owner`. */
-  #userOf(
+  /**
+   * The user of the first of `uses` that does not start as root, or else the volume's `owner`
+   * option. There is none without `"users": "image"`, since the node's user then owns every file.
+   */
+  #nonRootUserOf(
     release: ReleaseContents,
     uses: readonly VolumeUse[],
     { owner }: VolumeOptions,

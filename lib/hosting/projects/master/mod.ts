@@ -1,5 +1,6 @@
 /**
- * The master's side of operations.
+ * The master's side of *operations*: the deploys, rollbacks and restores of whole projects. Each is
+ * a stored list of *steps*. A step is one action on one application: see `../protocol/steps.ts`.
  *
  * | owns                                             | file              |
  * |--------------------------------------------------|-------------------|

@@ -45,7 +45,7 @@ const ACTIONS = {
   /**
    * Gives a server the service's settings, user and extensions. `initialize` is for a service
    * without data, and runs the init scripts unless they have once succeeded. `receive` precedes a
-   * move. `update` declares the data complete.
+   * move. `update` follows a move or changes a live server, and records that it has all the data.
    */
   "set-up": object({
     service,
@@ -64,13 +64,18 @@ const ACTIONS = {
   }),
   /** Rehearses a move without the rows, while the clients still run. */
   "try-move": move,
-  /** Pauses the clients, moves the data, and leads the service's name to the server. */
+  /** Pauses the clients, moves the data, and points the service's host name at the server. */
   move,
-  /** Leads the name of a service that has no data to the server. */
+  /** Points the service's host name at the server, if there is no data to move. */
   redirect: object({ service, program: string }),
   /** Records that the server has the wanted settings. */
   record: object({ service }),
+  /** Replaces the volume `name` from the operation's backup, on the member with the id `member`. */
   "restore-volume": object({ name: NAME, member: string }),
+  /**
+   * Replaces the database `name` (its role `owner`, its size `bytes`) with its state at the Unix
+   * time `at`, in ms. It replays `history`: one series of backups and WAL of the server's `volume`.
+   */
   "restore-database": object({
     name: string,
     owner: string,

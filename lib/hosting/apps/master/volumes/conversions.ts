@@ -2,7 +2,8 @@
  * Converts volumes, one at a time, between `"users": "one"` (the node's user owns every file) and
  * `"image"` (files belong to the image's users). The *holder*, the member that has the volume,
  * makes a copy with the new owner and swaps it in, so a conversion can fail or be repeated like a
- * restore.
+ * restore. This file only checks and records it, as a move from the holder to itself. On the
+ * master, `apps/volumes/moves.ts` carries that out, and the command then asks for the next one.
  */
 import { ClusterError } from "../../../../base/core/mod.ts";
 import { HIGHEST_IMAGE_ID } from "../../images/mod.ts";
@@ -53,7 +54,8 @@ export async function convertNext(
   const names = [...new Set(request.volumes)];
   const pending = names.map((name) => [name, convertible(record, name)] as const)
     .filter(([, volume]) => usersOf(volume) !== users);
-  // Even with nothing pending, a conversion in the other direction must not be in progress.
+  // Throws during a rollout, a move or a `migrate`. Even with nothing pending, a conversion in the
+  // other direction must not be in progress.
   if (pending.length > 0 || replacement !== undefined) checkQuiet(record);
   const [next] = pending;
   if (next === undefined) return undefined;
@@ -121,6 +123,7 @@ async function planOn(
 function converting(current: VolumeRecord, conversion: Conversion): VolumeRecord {
   const { moveFailure: _failure, ...volume } = current;
   const epoch = volume.epoch + 1;
+  // `isDecided` is set once the copy is made. Until then, the conversion can be canceled.
   const replacement = { copy: `converted-${epoch}`, conversion, isDecided: false };
   return { ...volume, epoch, ...volume.holder && { movingTo: volume.holder }, replacement };
 }
