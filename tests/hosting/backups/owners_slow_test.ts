@@ -98,10 +98,13 @@ Deno.test("an isolating root takes over a restored volume, but not where its lin
   const [restic = ""] = installed("restic");
   await using old = await createMember({ restic, isIsolated: false });
   await using fresh = await createMember({ restic, isIsolated: true, repository: old.repository });
-  await old.shell(`mkdir -p a/b ../outside; ln -s "$PWD/../outside" a/link; touch a/b/file tool
-    chown -hR 5:6 a ../outside; chmod 4755 tool`);
+  await old.shell(`mkdir -p a/b ../outside; ln -s "$PWD/../outside" link; touch a/b/file
+    chown -hR 5:6 a link ../outside; install -m 4755 /dev/null a/b/tool`);
   await fresh.fetch(await old.save());
   const owners = await fresh.shell("find . -printf '%U:%G\\n' | sort -u", fresh.restored);
   assertEquals(owners, "0:0");
-  assertEquals(await fresh.shell("stat -Lc '%u %a' tool a/link", fresh.restored), "0 4755\n5 755");
+  assertEquals(
+    await fresh.shell("stat -Lc '%u %a' a/b/tool link", fresh.restored),
+    "0 4755\n5 755",
+  );
 });

@@ -33,11 +33,12 @@ import { NO_PIPEFAIL, withPipefail } from "./pipefail.ts";
 import { noSpaceMessage, type RoomGuard, withRoom } from "./room.ts";
 
 /**
- * Gives other users' trees to root. It skips root's own files, since any `chown` clears setuid. No
- * link is an argument of `chown`, since that of uutils 0.8 would follow it despite `-h`.
+ * Gives all files to root. It skips those that root owns, since any `chown` clears setuid. No link
+ * is an argument of `chown`, since that of uutils 0.8 would follow it despite `-h`.
  */
-const CHOWN_TO_ROOT = "find . ( ! -user 0 -o ! -group 0 ) ! -type l -prune -exec chown -hR 0:0 {} +"
-  .split(" ");
+const CHOWN_TO_ROOT = `for old in $(find . -printf '%U:%G\\n' | sort -u); do
+  [ "$old" = 0:0 ] || chown -hR --from="$old" 0:0 .
+done`;
 /** The start of a line of a `backup` command's output that becomes a note of the run. */
 const WARNING_PREFIX = "muster: warning: ";
 
@@ -127,7 +128,7 @@ export class VolumeJobs {
     }
     if (!this.#hasImageUsers && this.#member.isolates && files.info(directory)?.owner === 0) {
       // Root restores the old owners, whose files it could not use in a sandbox.
-      const start = { command: CHOWN_TO_ROOT, cwd: directory };
+      const start = { command: ["sh", "-ec", CHOWN_TO_ROOT], cwd: directory };
       const code = await runTool(this.#host.processes, start, this.#signal, {});
       if (code !== 0) throw new Error(`chown exited with status ${code}`);
     }

@@ -89,7 +89,7 @@ export interface Proposal extends ReleaseImages {
   readonly files?: ReleaseFiles | undefined;
   /** In a dry run: the secrets that are missing now, but will be stored before the deploy. */
   readonly assumedSecrets?: readonly string[] | undefined;
-  /** In a dry run: the names for which the rest of the project needs certificates. */
+  /** In a dry run: all names for which the project needs certificates. */
   readonly projectHosts?: readonly string[] | undefined;
   /** In a rollback of a project: the versions of secrets that take the place of the live ones. */
   readonly formerSecrets?: SecretVersions;
