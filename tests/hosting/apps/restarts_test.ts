@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import type { JsonObject } from "../../../lib/base/core/mod.ts";
+import type { Json, JsonObject } from "../../../lib/base/core/mod.ts";
 import { readApplication, withDefaults } from "../../../lib/hosting/apps/config/mod.ts";
 import type { ReleaseImage } from "../../../lib/hosting/apps/protocol/mod.ts";
 import {
@@ -83,6 +83,20 @@ Deno.test("a deploy restarts the programs, and runs the hooks, that can see its 
   for (const { edit, effects } of cases) {
     assertEquals(effectsOf(shared, edit), effects, JSON.stringify(edit));
   }
+});
+
+Deno.test("another version of a named backup's script does not restart Redis", () => {
+  const worker = { command: ["redis-server", "--requirepass", "secret"], tcp: { port: 15_000 } };
+  const withBackup = (backup: Json) => ({
+    image: "db",
+    volumes: { data: { path: "/data", backup } },
+  });
+  const live = releaseWith(1, withBackup(["sh", "-ec", "the script of 0.8.0"]), {
+    worker: { ...worker, env: { MUSTER_BACKUP_PASSWORD: "secret" } },
+  });
+  const proposed = releaseWith(2, withBackup({ database: "redis" }), { worker });
+  const release = { ...proposed.release, ...sharedDirectory(live, proposed) };
+  assertEquals(keptPrograms(live, { ...proposed, release }), ["web", "worker"]);
 });
 
 Deno.test("a program in an image sees only its own image, and the files that it mounts", () => {

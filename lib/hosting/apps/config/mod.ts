@@ -15,6 +15,7 @@
  * | validating `replicas`                        | `replica_rules.ts`     |
  * | validating volumes                           | `volume_rules.ts`      |
  * | a `backup` that names a database             | `named_backups.ts`     |
+ * | the password of Redis, for its backup        | `redis_password.ts`    |
  * | the scripts of those backups                 | `backup_scripts/`      |
  * | validating `tcp` and `uses`                  | `private_ports.ts`     |
  * | the field `names`                            | `names.ts`             |

@@ -10,6 +10,7 @@ import type { ApplicationFile, NamedBackup, VolumeEntry, VolumeOptions } from ".
 import { withImageCommands } from "./image_programs.ts";
 import { volumeMountsOf } from "./mount_rules.ts";
 import { namedPrograms } from "./names.ts";
+import { redisPasswordArguments } from "./redis_password.ts";
 
 /** The standard port of each database that a backup can name. */
 export const DATABASE_PORTS: Readonly<Record<NamedBackup["database"], number>> = {
@@ -44,7 +45,7 @@ interface Server {
 /** A backup command, and the variables that the server's program needs for it. */
 interface Expansion {
   readonly command: string[];
-  readonly env?: Readonly<Record<string, string>>;
+  readonly env?: Readonly<Record<string, string>> | undefined;
 }
 
 type Wrong = (why: string) => TypeError;
@@ -130,11 +131,13 @@ function expansionOf(
   wrong: Wrong,
 ): Expansion {
   const args = [database, host, String(port), path];
+  const variables = variablesOf(file, program);
   if (database === "redis") {
     if (given !== undefined) throw wrong("backup.directory is not needed: Redis reports its own");
     const { substitute = [] } = file.programs[program] as ProgramEntry;
-    const { line, env } = redisCommandLine(wordsOf(file, program), substitute);
-    return { command: ["sh", "-ec", backupScript(database), ...args, line], ...env && { env } };
+    const words = wordsOf(file, program);
+    const { args: sources, env } = redisPasswordArguments(words, variables, substitute);
+    return { command: ["sh", "-ec", backupScript(database), ...args, ...sources], env };
   }
   const directory = given === undefined ? undefined : posix.join(given, ".");
   if (directory !== undefined && !isWithin(directory, path)) {
@@ -142,7 +145,6 @@ function expansionOf(
   }
   const data = directory ?? (database === "postgres" ? "" : path);
   const command = ["bash", "-ec", backupScript(database), ...args, data];
-  const variables = variablesOf(file, program);
   if (database === "postgres" || !hidesRoot(variables)) return { command };
   const obstacle = loginObstacle(variables, wordsOf(file, program));
   if (obstacle !== undefined) throw wrong(`backup cannot work, because ${obstacle}`);
@@ -186,28 +188,4 @@ export function loginObstacle(
   const setting = LOGIN_VARIABLES.find((name) => name in variables) ??
     LOGIN_FLAGS.exec(command.join(" "))?.[0];
   return setting && `root cannot log in, and ${setting} prevents a separate login for backups`;
-}
-
-/**
- * The server's command, in which the script looks for the password. The argument of `--requirepass`
- * goes in a variable, which `substitute` fills, and which no process list shows.
- */
-function redisCommandLine(
-  words: string[],
-  secrets: readonly string[],
-): { line: string; env?: Record<string, string> } {
-  const flag = words.lastIndexOf("--requirepass");
-  if (flag !== -1) {
-    return {
-      line: '--requirepass "$MUSTER_BACKUP_PASSWORD"',
-      env: { MUSTER_BACKUP_PASSWORD: words[flag + 1] ?? "" },
-    };
-  }
-  // One word may have both the flag and the password, and a secret may stand for that word.
-  const settings = words.filter((word) =>
-    word.startsWith("--requirepass ") || secrets.some((name) => word === `\${${name}}`)
-  );
-  // The prefix keeps the line from being one of the program's words, which get secrets substituted.
-  const line = ["exec", ...words.filter((word) => !settings.includes(word))].join(" ");
-  return { line, ...settings.length > 0 && { env: { MUSTER_BACKUP_FLAGS: settings.join("\n") } } };
 }

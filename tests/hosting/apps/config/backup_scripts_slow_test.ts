@@ -241,10 +241,15 @@ Deno.test(
       Deno.writeTextFileSync(`${folder}/key`, `${PASSWORD}\n`);
       Deno.writeTextFileSync(`${folder}/redis.conf`, `port 1\nrequirepass "${PASSWORD}"\n`);
       const script = 'redis-server --requirepass "$KEY" --save ""';
+      const quoted = `redis-server --requirepass "${PASSWORD.replaceAll('"', '\\"')}"; exit`;
+      const twice = `test -r ${folder}/redis.conf\nexec redis-server ${folder}/redis.conf\n`;
+      const fromFile = `exec redis-server --requirepass "$(cat "${folder}/key")"`;
       const rows: { command: string[]; env?: Record<string, string> }[] = [
-        { command: ["sh", "-c", script], env: { KEY: PASSWORD } },
-        { command: ["sh", "-c", 'eval "$SCRIPT"'], env: { KEY: PASSWORD, SCRIPT: script } },
-        { command: ["sh", "-c", `exec redis-server --requirepass "$(cat "${folder}/key")"`] },
+        // Each script is searched at the deploy, and in the image if it is a secret.
+        ...[script, quoted, twice, fromFile].flatMap((text) => [
+          { command: ["sh", "-c", text], env: { KEY: PASSWORD } },
+          { command: ["sh", "-c", 'eval "$SCRIPT"'], env: { KEY: PASSWORD, SCRIPT: text } },
+        ]),
         { command: ["redis-server", `${folder}/redis.conf`] },
         { command: ["start"], env: { REDIS_PASSWORD_FILE: `${folder}/key` } },
         { command: ["start"], env: { REDISCLI_AUTH: PASSWORD } },
@@ -265,6 +270,10 @@ Deno.test(
       const elsewhere = { ...server, directory: await Deno.makeTempDir({ dir: folder }) };
       const misplaced = () => backUp(elsewhere, folder, { REDIS_PASSWORD: PASSWORD });
       await assertRejects(misplaced, Error, "is not in the volume");
+      // The entrypoints split these variables into words, and expand nothing in them.
+      await server.ask("config", "set", "requirepass", "pa$$word");
+      await backUp(server, folder, { REDIS_ARGS: "--save 60 1 --requirepass pa$$word --port 1" });
+      await backUp(server, folder, { VALKEY_EXTRA_FLAGS: "--requirepass pa$$word" });
     }),
 );
 

@@ -101,3 +101,27 @@ Deno.test("the password of Redis is no argument of its backup", () => {
   assertEquals(application.env, { MUSTER_BACKUP_PASSWORD: "${KEY}" });
   assert(!JSON.stringify(application.volumes).includes("KEY}"));
 });
+
+Deno.test("a deploy finds where the command of Redis has its password", () => {
+  const shell = (script: string) => ({ command: ["sh", "-c", script] });
+  const rows: { db: object; flag?: string; conf?: string; variable?: string }[] = [
+    { db: {} },
+    { db: { command: "redis-server /etc/redis.conf --port 1" }, conf: "/etc/redis.conf" },
+    { db: { env: { VALKEY_EXTRA_FLAGS: "--include /more.conf" } }, conf: "/more.conf" },
+    { db: shell("cp a.conf b.conf\nredis-server b.conf\n"), conf: "b.conf" },
+    { db: shell("redis-server --requirepass $A&& echo"), flag: "--requirepass $A" },
+    {
+      db: shell("x --requirepass a\nx --requirepass 'b c'\\ d\ne"),
+      flag: "--requirepass 'b c'\\ d",
+    },
+    { db: shell('x --requirepass "$(cat "a b")$" -'), flag: '--requirepass "$(cat "a b")$"' },
+    { db: shell('eval "$SCRIPT"'), variable: "SCRIPT" },
+    { db: shell('eval "$(settings)"; redis-server') },
+    // As an argument of the backup, this word would be replaced with the secret.
+    { db: { command: ["sh", "-c", "x --requirepass ${A}", "--requirepass ${A}"] } },
+  ];
+  for (const { db, flag = "", conf = "", variable = "" } of rows) {
+    const { volumes } = read({ database: "redis" }, { programs: { db: { ...PRIVATE.db, ...db } } });
+    assertEquals((volumes?.["data"]?.backup as string[]).slice(7, 10), [flag, conf, variable]);
+  }
+});

@@ -1,7 +1,8 @@
 /**
  * The scripts that back up a running database. Each writes a data directory on which the server can
- * start, so a restore needs no further step. A script is part of its application's release, so a
- * change to one restarts those databases at their next deploy.
+ * start, so a restore needs no further step. A release stores its script, so a changed one takes
+ * effect at the next deploy. That restarts nothing, because `backup` changes in place. Only
+ * `mysql_login.sh` is in a variable of the server, which a change to it therefore restarts.
  *
  * | owns                                              | file              |
  * |---------------------------------------------------|-------------------|
@@ -33,7 +34,7 @@ const SCRIPTS = {
   redis,
 };
 
-/** A whole script. It has no comments, so that editing those restarts nothing. */
+/** A whole script. It has no comments, so that editing those changes no release. */
 export function backupScript(name: keyof typeof SCRIPTS): string {
   return withoutComments(SCRIPTS[name]);
 }

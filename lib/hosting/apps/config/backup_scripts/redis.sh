@@ -3,8 +3,9 @@
 # with -e, in the server's image and with the server's variables. Alpine images have no Bash.
 #
 # The arguments are the server's host (empty for a private port), its port, the path of the volume,
-# and the server's command line, from `redisCommandLine` in `named_backups.ts`.
-host=${1:-$MUSTER_TCP_HOST} port=$2 line=$4
+# and what `redis_password.ts` has found in the server's command. Each of those may be empty.
+host=${1:-$MUSTER_TCP_HOST} port=$2
+flag=$4 conf=$5 script_variable=$6 flag_pattern=$7
 volume=$(cd "$3" && pwd -P)
 
 fail() {
@@ -23,30 +24,28 @@ setting() {
   ask config get "$1" | sed -n 2p
 }
 
-# Prints the server's password. Only here can its files be read and its variables expanded. The
-# first of these counts:
-#
-#   1. the shell word after --requirepass in its command line, such as "$(cat /run/secrets/redis)"
-#   2. the last requirepass line of its .conf file, or of $MUSTER_BACKUP_FLAGS
-#   3. the file $REDIS_PASSWORD_FILE, or $REDIS_PASSWORD
-password() {
-  # If a Compose service's script has a password, its command is `sh -c eval "$NAME"`, and the
-  # script is in that variable.
-  case $line in *' eval "$'*) eval "line=${line##* eval }" ;; esac
+# Prints the server's settings, one a line, in the order in which it reads them.
+configuration() {
+  cat "$conf" 2>/dev/null || :
+  printf '\n%s\n' "${MUSTER_BACKUP_FLAGS-}"
   # Some images take further flags from these variables.
-  line="$line ${REDIS_ARGS-} ${VALKEY_EXTRA_FLAGS-}"
-  # A regular expression for one piece of a shell word: "text", 'text', $(command) or a character.
-  piece='"(\$\([^)]*\)|[^"])*"|'"'[^']*'"'|\$\([^)]*\)|[^ ;&|"'"']"
-  word=$(printf '%s\n' "$line" | sed -nE "s/.*--requirepass +(($piece)+).*/\\1/p")
-  # The last word that ends in .conf.
-  file=$(printf '%s\n' "$line" | sed -nE 's/.* ([^ ]+\.conf)( .*|$)/\1/p')
-  # The value without its quotes. Redis reads the single argument "--requirepass X" as a further
-  # line of its configuration, and $MUSTER_BACKUP_FLAGS has such arguments.
-  configured=$({ cat "$file" 2>/dev/null || :; printf '\n%s\n' "${MUSTER_BACKUP_FLAGS-}"; } |
+  printf '%s\n' "${REDIS_ARGS-} ${VALKEY_EXTRA_FLAGS-}" | sed 's/ --/\n--/g'
+}
+
+# Prints the server's password. Only here can its files be read and its variables expanded.
+password() {
+  # A deploy cannot search a script that is a secret.
+  if [ -n "$script_variable" ]; then
+    eval "script=\$$script_variable"
+    flag=$(printf '%s\n' "$script" | grep -oE -e "$flag_pattern" | tail -n 1)
+    conf=$(printf '%s\n' "$script" | tr ' ' '\n' | grep '\.conf$' | tail -n 1)
+  fi
+  # The value of the last requirepass, without its quotes.
+  configured=$(configuration |
     sed -nE "s/^ *(--)?requirepass +[\"']?(.*[^\"'[:space:]]).*/\\2/p" | tail -n 1)
-  if [ -n "$word" ]; then
-    # Expand the word, as the shell that started the server did.
-    (eval "printf %s $word") 2>/dev/null
+  if [ -n "$flag" ]; then
+    # Expand its value, such as "$(cat /run/secrets/redis)", as the server's shell did.
+    (eval "printf %s ${flag#--requirepass}") 2>/dev/null
   elif [ -n "$configured" ]; then
     printf %s "$configured"
   elif [ -n "${REDIS_PASSWORD_FILE-}" ]; then
