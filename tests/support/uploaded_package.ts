@@ -14,7 +14,7 @@ case "$3" in *unpack*)
   tail -c +$((\${script_bytes%% *} + 1)) >"$HOME/upload"; exit 1
 esac
 cat >/dev/null
-printf 'muster-machine %s\\n' 'system Linux' "machine $2" 'address 127.0.0.1 lo' \\
+printf 'muster-machine %s\\n' 'system Linux' "machine $2" 'ip 1: lo inet 127.0.0.1/8' \\
   'glibc ' 'systemd ' 'isolates ' 'ended '
 `;
 

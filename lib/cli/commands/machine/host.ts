@@ -101,8 +101,7 @@ export function readHost(destination: string, report: Report, from: Millis, to: 
     firewall: text("firewall"),
     skewMs: time - Math.min(Math.max(time, from), to),
     freeMebibytes: has("free") ? Math.floor(Number(text("free")) / 1024) : Infinity,
-    addresses: report("address").map((line) => line.split(" "))
-      .map(([ip = "", device = ""]) => ({ ip, device })).filter(({ ip }) => isIP(ip) !== 0),
+    addresses: readAddresses(report),
     data: text("data"),
     node: text("node"),
     cluster: text("cluster"),
@@ -158,6 +157,16 @@ export function localAddress(host: Host): { host: string; port: number } {
 /** The host name or address in a destination. */
 export function hostPart(destination: string): string {
   return destination.replace(/^ssh:\/\/(.*?)(:\d+)?$/, "$1").replace(/^.*@|[[\]]/g, "");
+}
+
+/** Reads the lines of `ip -o addr`, or on a host without `ip`, the addresses of `hostname -I`. */
+function readAddresses(report: Report): HostAddress[] {
+  const lasting = report("ip").filter((line) => !/ (temporary|deprecated)/.test(line));
+  // A line starts like "2: eth0    inet 10.7.0.1/24".
+  const withDevice = lasting.map((line) => line.split(/[\s/]+/))
+    .map(([_index, device = "", _family, ip = ""]) => ({ ip, device }));
+  const withoutDevice = report("address").map((ip) => ({ ip, device: "" }));
+  return [...withDevice, ...withoutDevice].filter(({ ip }) => isIP(ip) !== 0);
 }
 
 function readSetting(line: string): [string, string][] {

@@ -19,6 +19,18 @@ const OPTIONAL_TOOLS: Readonly<Record<string, string>> = {
   nftables: 'the ports of workers, Compose files and applications with "names"',
 };
 
+/** The packages that count as installed if a host has their program, whatever has provided it. */
+const PROGRAMS: ReadonlyMap<string, string> = new Map([
+  ["bubblewrap", "bwrap"],
+  ["iproute2", "ip"],
+  ["nftables", "nft"],
+  ["openssh-client", "ssh"],
+  ["passt", "pasta"],
+  ["restic", "restic"],
+  ["rsync", "rsync"],
+  ["skopeo", "skopeo"],
+]);
+
 /** The steps that raise limits of the kernel, and what happens without each. */
 const KERNEL_LIMITS: Readonly<Record<string, string>> = {
   pipes: "with several images, large transfers may be slower",
@@ -80,10 +92,10 @@ export async function missingPackages(
   hosts: readonly Host[],
   packages: readonly string[],
 ): Promise<Map<Host, string[]>> {
-  const lacks = await inParallel(hosts, async (host): Promise<[Host, string[]]> => {
-    const report = await session.step(host, "missing", packages);
-    return [host, report("missing")];
-  });
+  const lacks = await inParallel(
+    hosts,
+    async (host): Promise<[Host, string[]]> => [host, await missingOn(session, host, packages)],
+  );
   refuse(lacks.flatMap(([host, missing]) =>
     about(
       host,
@@ -159,7 +171,7 @@ export async function installOnMembers(
   const names = packageList(session);
   if (names.length === 0) return;
   await inParallel(hosts, async (host) => {
-    const missing = (await session.step(host, "missing", names))("missing");
+    const missing = await missingOn(session, host, names);
     if (missing.length === 0 && !host.isInstalling) return;
     if (host.hasApt) await installPackages(session, host, missing);
     else session.warn(`${host.destination}: it has no apt: install ${missing.join(", ")} yourself`);
@@ -216,10 +228,18 @@ export async function setUpNamespaces(
   return needsRestart;
 }
 
+async function missingOn(
+  session: Session,
+  host: Host,
+  names: readonly string[],
+): Promise<string[]> {
+  const pairs = names.flatMap((name) => [name, PROGRAMS.get(name) ?? ""]);
+  return (await session.step(host, "missing", pairs))("missing");
+}
+
 /** A node runs without these, so a distribution that lacks them only causes a warning. */
 async function installOptionalTools(session: Session, host: Host): Promise<void> {
-  const report = await session.step(host, "missing", Object.keys(OPTIONAL_TOOLS));
-  for (const name of report("missing")) {
+  for (const name of await missingOn(session, host, Object.keys(OPTIONAL_TOOLS))) {
     const warn = (reason: string) =>
       session.warn(`${reason}: for ${OPTIONAL_TOOLS[name]}, install ${name} yourself`);
     try {
@@ -232,9 +252,11 @@ async function installOptionalTools(session: Session, host: Host): Promise<void>
   }
 }
 
+/** A pasta from before October 2024 can hold back the end of a large transfer. */
 async function warnOfOldPasta(session: Session, host: Host): Promise<void> {
   const report = await session.step(host, "pasta");
-  if (report("outdated").length === 0) return;
+  const date = /git(\d{8})/.exec(String(report("version")))?.[1];
+  if (date === undefined || date >= "20241001") return;
   session.warn(
     `${host.destination}: its passt can stall large transfers to and from an "image": ` +
       "if you deploy one, use a passt from 2025 or later, as in Debian 13",

@@ -34,7 +34,10 @@ function host(number: number, facts: Facts = {}): Host {
     address: `10.7.0.${number} eth0`,
     ...facts,
   };
-  const lines = Object.entries(all)
+  const { address = [], ...others } = all;
+  const ip = [address].flat().map((each) => each.split(" "))
+    .map(([address, device = "eth0"]) => `2: ${device}    inet ${address}/24 scope global`);
+  const lines = Object.entries({ ...others, ip })
     .flatMap(([key, values]) => [values].flat().map((value) => `muster-machine ${key} ${value}`));
   const report = readReport(["Welcome", "cluster wrong", ...lines].join("\n"));
   return readHost(`root@h${number}`, report, 999_000, 1_001_000);

@@ -80,7 +80,9 @@ async function attempt(
   session.ssh.run = (_, command, options) => host.execute(command, options?.input as Uint8Array);
   const real = session.step.bind(session);
   session.step = async (to, step, args = [], payload) => {
-    if (step === "missing") return () => args.filter((name) => !installed.has(name)).map(String);
+    // Each package is followed by its program.
+    const names = args.filter((_, at) => at % 2 === 0);
+    if (step === "missing") return () => names.filter((name) => !installed.has(name)).map(String);
     if (step === "install" && !args.includes(unavailable)) args.forEach((n) => installed.add(n));
     else if (!["listen", "probe", "unlisten"].includes(step)) {
       const report = await real(to, step, args, payload);

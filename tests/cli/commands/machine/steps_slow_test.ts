@@ -1,6 +1,12 @@
 import { existsSync } from "node:fs";
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import fc from "fast-check";
+import type { Session } from "../../../../lib/cli/commands/machine/session.ts";
+import {
+  installSoftware,
+  missingPackages,
+  type Software,
+} from "../../../../lib/cli/commands/machine/software.ts";
 import { NEEDS_BUBBLEWRAP } from "../../../support/bubblewrap.ts";
 import { inFolder, namesIn } from "../../../support/in_folder.ts";
 import { FakeHost } from "./fake_host.ts";
@@ -88,17 +94,58 @@ test("needrestart is told to leave the node alone, unless the operator has edite
   assertEquals(host.read(file), "# mine");
 });
 
+/** A session that runs its steps on `host`, and collects its warnings. */
+function sessionOn(host: FakeHost, warnings: string[] = []): Session {
+  return {
+    args: { texts: () => [] },
+    step: (_: unknown, name: string, args?: string[]) => host.step(name, args),
+    say: () => {},
+    warn: (text: string) => warnings.push(text),
+  } as unknown as Session;
+}
+
 test("a pasta that can stall transfers is reported", async (host) => {
   const rows = [
     { query: "echo 0.0~git20230309.7c7625d-1", isOutdated: true },
-    { query: "echo 0.0~git20250503.587980c-2", isOutdated: false },
+    { query: "echo 0.0~git20240906.6b38f07-1", isOutdated: true },
+    { query: "echo 0.0~git20241030.ee7d0b6-1", isOutdated: false },
     { query: "exit 1", isOutdated: false },
   ];
+  const software = { host: await host.inspect(), missing: [] } as unknown as Software;
   for (const { query, isOutdated } of rows) {
     host.write("/usr/local/sbin/dpkg-query", `#!/bin/sh\n${query}\n`);
-    const report = await host.step("pasta");
-    assertEquals([report("outdated").length > 0, report("ended")], [isOutdated, [""]]);
+    const warnings: string[] = [];
+    await installSoftware(sessionOn(host, warnings), software, false);
+    assertEquals(warnings.some((text) => text.includes("can stall")), isOutdated, query);
+    assertEquals((await host.step("pasta"))("ended"), [""]);
   }
+});
+
+test("a tool counts as installed by its program, and another package by dpkg", async (host) => {
+  host.write(
+    "/usr/local/sbin/dpkg-query",
+    '#!/bin/sh\n[ "$5" = git ] && echo install ok installed',
+  );
+  for (const program of ["pasta", "hello"]) host.write(`/usr/local/sbin/${program}`, "");
+  const names = ["hello", "passt", "git", "constructor"];
+  const lacks = await missingPackages(sessionOn(host), [await host.inspect()], names);
+  assertEquals([...lacks.values()], [["hello", "constructor"]]);
+});
+
+test("a host's addresses are those that last", async (host) => {
+  const lines = [
+    "2: eth0    inet 10.7.0.1/24 brd 10.7.0.255 scope global eth0\\       valid_lft forever",
+    "2: eth0    inet6 2001:db8::1/64 scope global \\       valid_lft forever",
+    "2: eth0    inet6 2001:db8::2/64 scope global temporary dynamic \\       valid_lft 60sec",
+    "2: eth0    inet6 2001:db8::3/64 scope global deprecated \\       valid_lft forever",
+    "13: tun0    inet 10.8.0.1 peer 10.8.0.2/32 scope global tun0\\       valid_lft forever",
+  ];
+  host.write("/usr/local/sbin/ip", `#!/bin/sh\ncat <<'END'\n${lines.join("\n")}\nEND\n`);
+  assertEquals((await host.inspect()).addresses, [
+    { ip: "10.7.0.1", device: "eth0" },
+    { ip: "2001:db8::1", device: "eth0" },
+    { ip: "10.8.0.1", device: "tun0" },
+  ]);
 });
 
 test("founding leaves no founding flag, and a member is never configured again", async (host) => {

@@ -47,8 +47,7 @@ step_inspect() {
   say_file id "$STATE/id"
   say hostname "$(uname -n)"
   if has ip; then
-    ip -o addr show up scope global | grep -v -e ' temporary' -e ' deprecated' |
-      while read -r _ device _ address _; do say address "${address%/*} $device"; done
+    ip -o addr show up scope global | say_lines ip
   else
     for address in $(hostname -I); do say address "$address"; done
   fi

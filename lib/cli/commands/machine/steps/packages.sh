@@ -10,19 +10,10 @@ epmd|rsync'
 # Exists until an installation has disabled its servers. It has the "new" packages and "old" units.
 INSTALLING=$ETC/installing
 
+# is_installed PACKAGE PROGRAM. If PROGRAM is not empty, it stands for the package.
 is_installed() {
-  if [ "$1" = bubblewrap ]; then
-    has bwrap
-  elif [ "$1" = restic ] || [ "$1" = rsync ] || [ "$1" = skopeo ]; then
-    has "$1"
-  elif [ "$1" = passt ]; then
-    has pasta
-  elif [ "$1" = iproute2 ]; then
-    has ip
-  elif [ "$1" = nftables ]; then
-    has nft
-  elif [ "$1" = openssh-client ]; then
-    has ssh
+  if [ -n "$2" ]; then
+    has "$2"
   elif has dpkg-query; then
     dpkg-query -W -f '${Status}\n' -- "$1" | grep -q ' installed$'
   else
@@ -30,7 +21,13 @@ is_installed() {
   fi
 }
 
-step_missing() { for name; do is_installed "$name" >/dev/null 2>&1 || say missing "$name"; done; }
+# missing [PACKAGE PROGRAM]...
+step_missing() {
+  while [ $# -gt 0 ]; do
+    is_installed "$1" "$2" >/dev/null 2>&1 || say missing "$1"
+    shift 2
+  done
+}
 
 unit_files() { systemctl list-unit-files --no-legend "$@" | cut -d ' ' -f 1; }
 enabled_services() { unit_files --type=service --state=enabled; }
@@ -178,10 +175,5 @@ $nrconf{override_rc}{qr(^muster\.service$)} = 0;
 END
 }
 
-# Reports a pasta from before October 2024, which can hold back the end of a large transfer.
-# Debian 12's does not print its own version.
-step_pasta() {
-  case $(dpkg-query -W -f '${Version}' passt 2>/dev/null) in
-    *git202[0-3]* | *git20240*) say outdated ;;
-  esac
-}
+# Reports the version of pasta's package, since Debian 12's pasta does not print its own.
+step_pasta() { say version "$(dpkg-query -W -f '${Version}' passt 2>/dev/null)"; }
