@@ -21,7 +21,7 @@ export function backupFieldsOf(group: Group, stack: Stack): Map<string, JsonObje
     }
     const name = volumesFor(draft, group).find(({ path }) => path === database.path)?.name ?? "";
     const liveVolume = fieldOf(objectOf(live["volumes"]), name);
-    // A new command would restart the database, and exceed the grant of a deploy token.
+    // A new command would exceed the grant of a deploy token.
     if (isJsonObject(liveVolume) && liveVolume["backup"] === undefined) {
       const { database: kind } = database.backup;
       const cause = "it was deployed without a backup command";
