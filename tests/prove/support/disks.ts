@@ -46,7 +46,7 @@ export class LoopDisk {
     // file would share that, so the disk then continues as a copy.
     const old = `"$1.${this.#boots++}"`;
     await this.#run(`umount --lazy "$0"; users=$(losetup -j "$1"); [ -n "$users" ] || exit 0
-      mv "$1" ${old}; cp --sparse=always ${old} "$1"; rm ${old}`);
+      mv "$1" ${old}; cp ${old} "$1"; rm ${old}`);
     await this.#attach();
   }
 
