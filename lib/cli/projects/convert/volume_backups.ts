@@ -55,7 +55,7 @@ function reachableDatabaseOf(draft: Draft, group: Group): Database | NoBackup | 
   return missedBackup("expose does not list its port");
 }
 
-/** Keeps the backup command that an earlier Muster wrote, if it fits: a change causes a restart. */
+/** Keeps a fitting backup command of an earlier Muster, which a deploy token's grant allows. */
 function keptBackupOf(
   live: JsonObject,
   liveVolume: JsonObject,

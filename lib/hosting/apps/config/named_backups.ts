@@ -131,12 +131,11 @@ function expansionOf(
   wrong: Wrong,
 ): Expansion {
   const args = [database, host, String(port), path];
-  const variables = variablesOf(file, program);
   if (database === "redis") {
     if (given !== undefined) throw wrong("backup.directory is not needed: Redis reports its own");
     const { substitute = [] } = file.programs[program] as ProgramEntry;
     const words = wordsOf(file, program);
-    const { args: sources, env } = redisPasswordArguments(words, variables, substitute);
+    const { args: sources, env } = redisPasswordArguments(words, substitute);
     return { command: ["sh", "-ec", backupScript(database), ...args, ...sources], env };
   }
   const directory = given === undefined ? undefined : posix.join(given, ".");
@@ -145,6 +144,7 @@ function expansionOf(
   }
   const data = directory ?? (database === "postgres" ? "" : path);
   const command = ["bash", "-ec", backupScript(database), ...args, data];
+  const variables = variablesOf(file, program);
   if (database === "postgres" || !hidesRoot(variables)) return { command };
   const obstacle = loginObstacle(variables, wordsOf(file, program));
   if (obstacle !== undefined) throw wrong(`backup cannot work, because ${obstacle}`);

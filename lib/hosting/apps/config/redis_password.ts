@@ -1,7 +1,7 @@
 /** Finds where a Redis server's command has its password, for `backup_scripts/redis.sh`. */
 
 /** The parts of a shell word. The script uses them too, so they are also valid for `grep -E`. */
-const SUBSTITUTION = String.raw`\$\([^()]*\)`;
+const SUBSTITUTION = String.raw`\$\(([^()]|\([^()]*\))*\)`;
 const DOUBLE_QUOTED = String.raw`"(\\.|${SUBSTITUTION}|\$[^("]|[^"$\\])*\$?"`;
 const SINGLE_QUOTED = "'[^']*'";
 const UNQUOTED = String.raw`\\.|[^ ;&|"'\\]`;
@@ -28,18 +28,13 @@ interface PasswordSources {
  */
 export function redisPasswordArguments(
   words: readonly string[],
-  variables: Readonly<Record<string, string>>,
   secrets: readonly string[],
 ): { args: string[]; env: PasswordSources["env"] } {
-  const { flag = "", conf = "", scriptVariable = "", env } = sourcesOf(words, variables, secrets);
+  const { flag = "", conf = "", scriptVariable = "", env } = sourcesOf(words, secrets);
   return { args: [flag, conf, scriptVariable, FLAG], env };
 }
 
-function sourcesOf(
-  words: readonly string[],
-  { REDIS_ARGS = "", VALKEY_EXTRA_FLAGS = "" }: Readonly<Record<string, string>>,
-  secrets: readonly string[],
-): PasswordSources {
+function sourcesOf(words: readonly string[], secrets: readonly string[]): PasswordSources {
   const at = words.lastIndexOf("--requirepass");
   if (at !== -1) {
     const env = { MUSTER_BACKUP_PASSWORD: words[at + 1] ?? "" };
@@ -54,8 +49,9 @@ function sourcesOf(
   return {
     // An argument that equals one of the program's would get its secrets substituted.
     flag: flags.findLast((flag) => !words.includes(flag)),
-    conf: `${text} ${REDIS_ARGS} ${VALKEY_EXTRA_FLAGS}`.split(/\s/)
-      .findLast((word) => word.endsWith(".conf")),
+    conf: text.split(/\s/).findLast((word) =>
+      word.endsWith(".conf") && !secrets.some((name) => word.includes(`\${${name}}`))
+    ),
     scriptVariable: SECRET_SCRIPT.exec(text)?.[1],
     env: settings.length > 0 ? { MUSTER_BACKUP_FLAGS: settings.join("\n") } : undefined,
   };

@@ -243,7 +243,7 @@ Deno.test(
       const script = 'redis-server --requirepass "$KEY" --save ""';
       const quoted = `redis-server --requirepass "${PASSWORD.replaceAll('"', '\\"')}"; exit`;
       const twice = `test -r ${folder}/redis.conf\nexec redis-server ${folder}/redis.conf\n`;
-      const fromFile = `exec redis-server --requirepass "$(cat "${folder}/key")"`;
+      const fromFile = `exec redis-server --requirepass "$(cat "$(echo ${folder})/key")"`;
       const rows: { command: string[]; env?: Record<string, string> }[] = [
         // Each script is searched at the deploy, and in the image if it is a secret.
         ...[script, quoted, twice, fromFile].flatMap((text) => [
@@ -251,6 +251,10 @@ Deno.test(
           { command: ["sh", "-c", 'eval "$SCRIPT"'], env: { KEY: PASSWORD, SCRIPT: text } },
         ]),
         { command: ["redis-server", `${folder}/redis.conf`] },
+        {
+          command: ["sh", "-c", 'eval "$SCRIPT"'],
+          env: { SCRIPT: "start", REDIS_ARGS: `--include ${folder}/redis.conf` },
+        },
         { command: ["start"], env: { REDIS_PASSWORD_FILE: `${folder}/key` } },
         { command: ["start"], env: { REDISCLI_AUTH: PASSWORD } },
       ];

@@ -107,7 +107,9 @@ Deno.test("a deploy finds where the command of Redis has its password", () => {
   const rows: { db: object; flag?: string; conf?: string; variable?: string }[] = [
     { db: {} },
     { db: { command: "redis-server /etc/redis.conf --port 1" }, conf: "/etc/redis.conf" },
-    { db: { env: { VALKEY_EXTRA_FLAGS: "--include /more.conf" } }, conf: "/more.conf" },
+    {
+      db: { command: ["redis-server", "/etc/${KEY}.conf"], substitute: ["KEY"], secrets: ["KEY"] },
+    },
     { db: shell("cp a.conf b.conf\nredis-server b.conf\n"), conf: "b.conf" },
     { db: shell("redis-server --requirepass $A&& echo"), flag: "--requirepass $A" },
     {

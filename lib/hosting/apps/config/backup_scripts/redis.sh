@@ -38,8 +38,9 @@ password() {
   if [ -n "$script_variable" ]; then
     eval "script=\$$script_variable"
     flag=$(printf '%s\n' "$script" | grep -oE -e "$flag_pattern" | tail -n 1)
-    conf=$(printf '%s\n' "$script" | tr ' ' '\n' | grep '\.conf$' | tail -n 1)
   fi
+  conf=$(printf '%s\n' "$conf ${script-} ${REDIS_ARGS-} ${VALKEY_EXTRA_FLAGS-}" |
+    tr ' ' '\n' | grep '\.conf$' | tail -n 1)
   # The value of the last requirepass, without its quotes.
   configured=$(configuration |
     sed -nE "s/^ *(--)?requirepass +[\"']?(.*[^\"'[:space:]]).*/\\2/p" | tail -n 1)
