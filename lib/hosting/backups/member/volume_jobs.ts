@@ -36,7 +36,8 @@ import { noSpaceMessage, type RoomGuard, withRoom } from "./room.ts";
  * Gives all files to root. It skips those that root owns, since any `chown` clears setuid. No link
  * is an argument of `chown`, since that of uutils 0.8 would follow it despite `-h`.
  */
-const CHOWN_TO_ROOT = `for old in $(find . -printf '%U:%G\\n' | sort -u); do
+const CHOWN_TO_ROOT = `owners=$(find . -printf '%U:%G\\n')
+for old in $(echo "$owners" | sort -u); do
   [ "$old" = 0:0 ] || chown -hR --from="$old" 0:0 .
 done`;
 /** The start of a line of a `backup` command's output that becomes a note of the run. */

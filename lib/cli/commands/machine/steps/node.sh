@@ -53,7 +53,8 @@ node_directory() {
 take_files() {
   if [ "$2" = uid ]; then format='%U\n'; else format=':%G\n'; fi
   top=$(stat -Lc "%${2%id}" "$1")
-  for old in $(find "$1/" \( "-$2" -65536 -o "-$2" "$top" \) -printf "$format" | sort -u); do
+  owners=$(find "$1/" \( "-$2" -65536 -o "-$2" "$top" \) -printf "$format")
+  for old in $(echo "$owners" | sort -u); do
     find "$1/" -mindepth 1 -maxdepth 1 ! -type l -exec chown -hR "--from=$old" "$3" {} +
   done
   chown "$3" "$1/"
