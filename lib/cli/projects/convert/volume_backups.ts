@@ -55,7 +55,7 @@ function reachableDatabaseOf(draft: Draft, group: Group): Database | NoBackup | 
   return missedBackup("expose does not list its port");
 }
 
-/** Keeps a fitting backup command of an earlier Muster, which a deploy token's grant allows. */
+/** Keeps an earlier Muster's backup command if it fits, so that the same file is no change. */
 function keptBackupOf(
   live: JsonObject,
   liveVolume: JsonObject,
